@@ -47,7 +47,6 @@ var unlisted = map[string]string{
 	"internal/testkit/txntest":           "stream",
 	"kafkatest":                          "server",
 	"record/recordtest":                  "record",
-	"replica/replicatest":                "sim",
 	"server/servertest":                  "server",
 	"streamtest":                         "stream",
 	"topic/topictest":                    "topic",
@@ -61,7 +60,7 @@ var mayUseModules = []string{
 	"internal/devtools/brokerbench", "internal/devtools/chaos", "internal/figure",
 	"internal/migrate/takeover",
 	"internal/teaching/playground", "internal/testkit/transcript", "kafkaclient", "kafkatest",
-	"lab", "lab/film", "lab/measure", "lab/stage", "record/compression", "replica/replicatest",
+	"lab", "lab/film", "lab/measure", "lab/stage", "record/compression",
 	"schema", "sim", "streamtest", "web", "workbench",
 }
 
@@ -174,8 +173,8 @@ var usersOf = map[string][]string{
 		"sim", "vfs", "internal/migrate",
 	},
 	"internal/broker": {
-		"cmd", "controller", "kafkatest", "lab", "metadata", "mirror", "node", "server", "service",
-		"sim", "web", "internal/migrate", "internal/testkit",
+		"", "cmd", "controller", "kafkatest", "lab", "metadata", "mirror", "node", "server",
+		"service", "sim", "web", "internal/migrate", "internal/teaching", "internal/testkit",
 	},
 	"internal/clients": {
 		"", "check", "client", "cmd", "kafkaclient", "mirror", "opener", "schema", "sim", "stream",

@@ -2,15 +2,11 @@ package service
 
 import (
 	"math"
-	"time"
 
 	"logbook/engine/controller"
 	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/metadata"
 )
-
-// BrokerSettingsChange describes a change of dynamic broker settings.
-type BrokerSettingsChange = controller.BrokerSettingsChange
 
 // BrokerSetting is a setting of a broker that can be changed while it runs.
 type BrokerSetting struct {
@@ -35,22 +31,8 @@ func (s *Service) BrokerSettings() []BrokerSetting {
 // ChangeBroker changes settings of a broker while it runs.
 //
 // Errors: BadRequest, Unavailable.
-func (s *Service) ChangeBroker(change BrokerSettingsChange, done func(error)) {
+func (s *Service) ChangeBroker(change controller.BrokerSettingsChange, done func(error)) {
 	s.submitCommand(Command{ChangeBroker: &change}, func(_ controller.FailoverResult, err error) { done(err) })
-}
-
-func (s *Service) maintainEvery() time.Duration {
-	if ms, ok := s.Image().BrokerSetting(s.cfg.ID, metadata.CleanerBackoff); ok {
-		return time.Duration(min(ms, math.MaxInt64/int64(time.Millisecond))) * time.Millisecond
-	}
-	return s.cfg.MaintainEvery
-}
-
-func (s *Service) producerExpiration() time.Duration {
-	if ms, ok := s.Image().BrokerSetting(s.cfg.ID, metadata.ProducerExpiration); ok {
-		return time.Duration(ms) * time.Millisecond
-	}
-	return 24 * time.Hour
 }
 
 func (s *Service) catchUpRate() int64 {

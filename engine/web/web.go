@@ -23,7 +23,9 @@ import (
 	"github.com/swaggest/swgui"
 	"github.com/swaggest/swgui/v5emb"
 
+	"logbook/engine/internal/broker/access"
 	"logbook/engine/internal/broker/daemon"
+	"logbook/engine/internal/schedule"
 	"logbook/engine/internal/stall"
 	"logbook/engine/server"
 	"logbook/engine/service"
@@ -71,7 +73,7 @@ func handler(a *api, logger *slog.Logger) http.Handler {
 	mux.Handle("GET /docs/", docs)
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collector{
-		b, &groupMetrics{coordinated: b.Service().Coordinated, logger: logger},
+		b, &groupMetrics{coordinated: b.Service().Coordinator().Coordinated, logger: logger},
 	}, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	metrics := promhttp.HandlerFor(registry, promhttp.HandlerOpts{})
 	mux.HandleFunc("GET /metrics", func(w http.ResponseWriter, r *http.Request) {
@@ -133,7 +135,7 @@ func routes(h huma.API, a *api) {
 		})
 	registerLocal(h, "topics", apiPath+"topics", "Lists the topics with their partitions and leaders", func(ctx context.Context, _ *none) ([]wire.Topic, error) {
 		m, err := b.Metadata()
-		return service.KeepVisible(a.visibility(ctx), m.Topics, func(t wire.Topic) string { return t.Name }), cmp.Or(a.authorizeCluster(ctx), a.httpError(err))
+		return access.KeepVisible(a.visibility(ctx), m.Topics, func(t wire.Topic) string { return t.Name }), cmp.Or(a.authorizeCluster(ctx), a.httpError(err))
 	})
 	registerLocal(h, "topic", apiPath+"topics/{name}", "Describes a topic", func(ctx context.Context, q *namePath) (wire.Topic, error) {
 		if err := a.authorize(ctx, "metadata", wire.Metadata{Topics: []string{q.Name}}); err != nil {
@@ -179,38 +181,21 @@ func routes(h huma.API, a *api) {
 	registerWithClient(h, a, http.MethodGet, "summary", apiPath+"summary", "Lists the topics and groups visible to the caller, with sizes and lag", a.summary)
 }
 
-// awaitCallback starts an asynchronous operation and waits for its callback, or until ctx is done.
-func awaitCallback[T any](ctx context.Context, begin func(done func(T, error))) (T, error) {
-	type outcome struct {
-		value T
-		err   error
-	}
-	result := make(chan outcome, 1)
-	begin(func(value T, err error) { result <- outcome{value, err} })
-	select {
-	case o := <-result:
-		return o.value, o.err
-	case <-ctx.Done():
-		var none T
-		return none, ctx.Err()
-	}
-}
-
 func partitionStatus(ctx context.Context, b *server.Server, topic string, partition int) (wire.StatusReply, error) {
-	return awaitCallback(ctx, func(done func(wire.StatusReply, error)) {
+	return schedule.Await(ctx, func(done func(wire.StatusReply, error)) {
 		b.Status(service.Partition{Topic: topic, ID: partition}, done)
 	})
 }
 
 // groupNames returns the names that could be listed, and an error if those may not be all.
 func groupNames(ctx context.Context, b *server.Server) ([]string, error) {
-	return awaitCallback(ctx, func(done func([]string, error)) {
-		b.Service().Groups(func(names []string, err error) { done(append([]string{}, names...), err) })
+	return schedule.Await(ctx, func(done func([]string, error)) {
+		b.Service().Coordinator().Groups(func(names []string, err error) { done(append([]string{}, names...), err) })
 	})
 }
 
 func describeGroup(ctx context.Context, b *server.Server, name string) (wire.DescribeGroupReply, error) {
-	return awaitCallback(ctx, func(done func(wire.DescribeGroupReply, error)) { b.DescribeGroupFor(callerOf(ctx).Caller, name, done) })
+	return schedule.Await(ctx, func(done func(wire.DescribeGroupReply, error)) { b.DescribeGroupFor(callerOf(ctx).Caller, name, done) })
 }
 
 // Overview is the response of GET /api/v1/overview.
@@ -251,7 +236,7 @@ func overview(ctx context.Context, b *server.Server, app string) Overview {
 	o.Complete = true
 	left := overviewLimit
 	for _, t := range m.Topics {
-		if t.Internal || !b.Service().VisibleTo(callerOf(ctx).Caller).Topic(t.Name) {
+		if t.Internal || !b.Service().Access().VisibleTo(callerOf(ctx).Caller).Topic(t.Name) {
 			continue
 		}
 		to := TopicOverview{Name: t.Name, Partitioner: t.Partitioner, Partitions: []wire.StatusReply{}}
@@ -281,7 +266,7 @@ func overview(ctx context.Context, b *server.Server, app string) Overview {
 // describeCluster returns the cluster status, or the zero value if ctx is done first. It hides the names of topics
 // that the caller may not describe.
 func describeCluster(ctx context.Context, b *server.Server) wire.ClusterReply {
-	r, _ := awaitCallback(ctx, func(done func(wire.ClusterReply, error)) {
+	r, _ := schedule.Await(ctx, func(done func(wire.ClusterReply, error)) {
 		b.ClusterFor(callerOf(ctx).Caller, wire.DescribeCluster{}, func(r wire.ClusterReply) { done(r, nil) })
 	})
 	return r

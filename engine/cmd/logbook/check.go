@@ -13,6 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"logbook/engine/check"
+	"logbook/engine/internal/quantity"
+	"logbook/engine/internal/schedule"
 	"logbook/engine/opener"
 	"logbook/engine/stream"
 	"logbook/engine/topic"
@@ -83,7 +85,7 @@ exits.`,
 			}
 			if len(r.Violations) > 0 {
 				// Leave the --broker address out of the error, because it may contain a password.
-				return fmt.Errorf("the log failed the consistency check with %s", pluralize(int64(len(r.Violations)), "violation"))
+				return fmt.Errorf("the log failed the consistency check with %s", quantity.Count(int64(len(r.Violations)), "violation"))
 			}
 			return nil
 		},
@@ -97,17 +99,21 @@ exits.`,
 	f.IntVar(&load.Writers, "writers", 2, "writers per partition")
 	f.StringVar(&faults, "faults", "", "shell command that injects a fault and recovers from it")
 	durationVar(f, &every, "every", 5*time.Second, "interval between runs of the --faults command")
-	return cmd
+	return withRules(cmd, rules{
+		connects:    toArguments,
+		onInterrupt: noVerdict,
+		nonEmpty:    []string{"faults"},
+		conflicts:   []flagRule{credentialsInAddress},
+		requires:    []flagRule{{flag: "every", others: []string{"faults"}}},
+	})
 }
 
 // injectFaults runs the --faults shell command repeatedly until ctx is done, and returns the number of runs. A run in
 // progress is never interrupted.
 func injectFaults(ctx context.Context, command string, every time.Duration, out io.Writer) (times int, err error) {
 	for {
-		select {
-		case <-ctx.Done():
+		if schedule.Sleep(ctx, every) != nil {
 			return times, nil
-		case <-time.After(every):
 		}
 		c := exec.Command("sh", "-c", command) //nolint:noctx // the command must finish, to leave the brokers healthy
 		c.Stdout, c.Stderr, c.Env = out, out, os.Environ()

@@ -16,6 +16,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"logbook/engine/commitlog"
+	"logbook/engine/internal/quantity"
+	"logbook/engine/internal/schedule"
 )
 
 func inspectCommand(o *globalFlags) *cobra.Command {
@@ -35,7 +37,7 @@ flights-0.`,
 			if info, err := os.Stat(dir); err == nil && info.Mode().IsRegular() && strings.HasSuffix(dir, ".log") {
 				dir = filepath.Dir(dir) // the argument is a segment file
 			}
-			in, err := interruptibly(cmd.Context(), func() (*commitlog.Inspection, error) {
+			in, err := schedule.Interruptibly(cmd.Context(), func() (*commitlog.Inspection, error) {
 				return commitlog.Inspect(nil, dir)
 			})
 			if below := suggestLogDirs(dir); err != nil && len(below) > 0 {
@@ -67,7 +69,7 @@ flights-0.`,
 				}
 				for _, a := range cut {
 					fmt.Fprintf(w, "%s holds data truncated after a crash or after diverging from the leader: %s starting at offset %d\n",
-						filepath.Base(a.File), pluralize(int64(a.Records), "record"), a.Frames[0].BaseOffset)
+						filepath.Base(a.File), quantity.Count(int64(a.Records), "record"), a.Frames[0].BaseOffset)
 				}
 			})
 		},
@@ -75,7 +77,13 @@ flights-0.`,
 	cmd.Flags().BoolVar(&frames, "frames", false, "show every field of every frame (record batch)")
 	cmd.Flags().Int64Var(&fromOffset, "from", 0, "with --frames: first offset to show")
 	cmd.Flags().IntVarP(&limit, "count", "c", 10, "with --frames: maximum number of frames, and of records per frame")
-	return cmd
+	return withRules(cmd, rules{
+		connects: toNothing,
+		requires: []flagRule{
+			{flag: "from", others: []string{"frames"}},
+			{flag: "count", others: []string{"frames"}},
+		},
+	})
 }
 
 // suggestLogDirs returns up to five partition directories under dir.
@@ -144,11 +152,11 @@ func inspectFrames(
 				_ = json.NewEncoder(w).Encode(map[string]any{"file": s.File, "position": at, "base_offset": f.BaseOffset, "last_offset": f.LastOffset, "fields": fields})
 				return true
 			}
-			fmt.Fprintf(w, "%s at byte %d: offsets %d to %d, %s\n", filepath.Base(s.File), at, f.BaseOffset, f.LastOffset, pluralize(int64(f.Count), "record"))
+			fmt.Fprintf(w, "%s at byte %d: offsets %d to %d, %s\n", filepath.Base(s.File), at, f.BaseOffset, f.LastOffset, quantity.Count(int64(f.Count), "record"))
 			for _, x := range fields {
 				var i int
 				if n, _ := fmt.Sscanf(x.Name, "record %d ", &i); n == 1 && i >= limit {
-					fmt.Fprintf(w, "  … and %s\n", pluralize(int64(f.Count-limit), "further record"))
+					fmt.Fprintf(w, "  … and %s\n", quantity.Count(int64(f.Count-limit), "further record"))
 					break
 				}
 				fmt.Fprintf(w, "  %6d  %-18s %s %s\n", at+int64(x.Start), x.Name, x.Value, x.Note)

@@ -11,6 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"logbook/engine/controller"
+	"logbook/engine/internal/quantity"
+	"logbook/engine/internal/schedule"
 	"logbook/engine/sim"
 )
 
@@ -25,6 +27,17 @@ type simCmd struct {
 	picture string
 	swarm   bool
 }
+
+// simClusterFlags configure the cluster and the faults of a simulation.
+var simClusterFlags = []string{"controller", "acks", "brokers", "deciding", "min-in-sync", "faults", "transactions"}
+
+// simFlags are all the flags that select which simulations to run.
+var simFlags = slices.Concat(simClusterFlags, []string{"swarm", "first", "seeds"})
+
+var (
+	swarmConflict = flagRule{"swarm", simClusterFlags, "each seed picks a random configuration"}
+	runsOneSeed   = flagRule{"", []string{"seeds"}, "this command runs only the seed given with --first"}
+)
 
 func simCommand(o *globalFlags) *cobra.Command {
 	s := simCmd{o: o}
@@ -66,23 +79,45 @@ that reads are consistent, that replicas agree, and that writes resume after the
 	f.BoolVar(&s.swarm, "swarm", false, "let each seed choose its own features, faults and cluster, and report the feature pairs exercised")
 	f.IntVar(&s.seeds, "seeds", 100, "number of seeds to run")
 	f.Uint64Var(&s.first, "first", 1, "the first seed")
-	shrink := &cobra.Command{
+	shrink := withRules(&cobra.Command{
 		Use: "shrink", Short: "Reduce a failing seed to a minimal schedule", Args: checkArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return s.runInterruptibly(cmd, s.shrink) },
-	}
+	}, rules{
+		connects:    toNothing,
+		onInterrupt: noVerdict,
+		nonEmpty:    []string{"out", "picture"},
+		conflicts:   []flagRule{swarmConflict},
+		ignores:     []flagRule{runsOneSeed},
+	})
 	shrink.Flags().StringVar(&s.file, "out", "", "file to save the schedule in, for sim replay")
 	shrink.Flags().StringVar(&s.picture, "picture", "", "write a space-time diagram here (SVG)")
-	replay := &cobra.Command{
+	replay := withRules(&cobra.Command{
 		Use: "replay FILE", Short: "Run a saved schedule again", Args: checkArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, a []string) error { return s.replay(cmd, a[0]) },
-	}
+	}, rules{
+		connects:    toNothing,
+		onInterrupt: noVerdict,
+		nonEmpty:    []string{"picture"},
+		conflicts:   []flagRule{{"", simFlags, "the schedule file defines the simulation"}},
+	})
 	replay.Flags().StringVar(&s.picture, "picture", "", "write a space-time diagram here (SVG)")
-	table := &cobra.Command{
+	table := withRules(&cobra.Command{
 		Use: "table", Short: "Print the table of guarantees under each fault", Args: checkArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return s.runInterruptibly(cmd, s.table) },
-	}
+	}, rules{
+		connects:    toNothing,
+		onInterrupt: noVerdict,
+		conflicts: []flagRule{
+			{"", simClusterFlags, "the table covers every configuration"},
+			{"", []string{"swarm"}, "the table tests one fault at a time"},
+		},
+	})
 	cmd.AddCommand(shrink, replay, s.playCommand(), table)
-	return cmd
+	return withRules(cmd, rules{
+		connects:    toNothing,
+		onInterrupt: noVerdict,
+		conflicts:   []flagRule{swarmConflict},
+	})
 }
 
 // runInterruptibly runs a simulation in a goroutine and returns early on Ctrl-C, because simulations cannot be
@@ -91,7 +126,7 @@ func (s *simCmd) runInterruptibly(cmd *cobra.Command, run func(out, errOut io.Wr
 	if s.seeds < 1 {
 		return usageError{fmt.Errorf("--seeds is %d; it must be at least 1", s.seeds)}
 	}
-	_, err := interruptibly(cmd.Context(), func() (struct{}, error) {
+	_, err := schedule.Interruptibly(cmd.Context(), func() (struct{}, error) {
 		return struct{}{}, run(cmd.OutOrStdout(), cmd.ErrOrStderr())
 	})
 	return err
@@ -173,13 +208,13 @@ func (s *simCmd) run(out, errOut io.Writer) error {
 				fmt.Fprintf(w, "seed %d: %s\n", f.Seed, strings.Join(f.Violations, "; "))
 			}
 		}
-		fmt.Fprintf(w, "%s, %d with violations, %.0f seeds per minute\n", pluralize(int64(report.Seeds), "seed"), report.Violated, report.PerMinute)
+		fmt.Fprintf(w, "%s, %d with violations, %.0f seeds per minute\n", quantity.Count(int64(report.Seeds), "seed"), report.Violated, report.PerMinute)
 	}); err != nil {
 		return err
 	}
 	if len(bad) > 0 {
 		return fmt.Errorf(`%s of %d had violations; to minimize one, run "logbook sim shrink" with the same flags and --first %d`,
-			pluralize(int64(len(bad)), "seed"), s.seeds, bad[0].Schedule.Config.Seed)
+			quantity.Count(int64(len(bad)), "seed"), s.seeds, bad[0].Schedule.Config.Seed)
 	}
 	return nil
 }
@@ -204,11 +239,11 @@ func (s *simCmd) shrink(out, errOut io.Writer) error {
 }
 
 func (s *simCmd) replay(cmd *cobra.Command, file string) error {
-	schedule, err := s.loadSchedule([]string{file})
+	saved, err := s.loadSchedule([]string{file})
 	if err != nil {
 		return err
 	}
-	r, err := interruptibly(cmd.Context(), func() (sim.Result, error) { return sim.Run(schedule) })
+	r, err := schedule.Interruptibly(cmd.Context(), func() (sim.Result, error) { return sim.Run(saved) })
 	if err != nil {
 		return err
 	}
@@ -251,7 +286,7 @@ func (s *simCmd) table(out, errOut io.Writer) error {
 		return err
 	}
 	if broken > 0 {
-		return fmt.Errorf("the simulations violated %s; see the table above", pluralize(int64(broken), "guarantee"))
+		return fmt.Errorf("the simulations violated %s; see the table above", quantity.Count(int64(broken), "guarantee"))
 	}
 	return nil
 }

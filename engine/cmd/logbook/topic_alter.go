@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"logbook/engine/internal/quantity"
 	"logbook/engine/wire"
 )
 
@@ -39,11 +40,15 @@ old and new records with the same key may be in different partitions.`,
 	cmd.Flags().IntVarP(&partitions, "partitions", "p", 0, "new total number of partitions")
 	cmd.Flags().StringArrayVar(&set, "set", nil, "topic setting as name=value; may be repeated")
 	cmd.Flags().StringArrayVar(&unset, "unset", nil, "setting to reset to its default; may be repeated")
-	return cmd
+	return withRules(cmd, rules{
+		connects:      toAnyLog,
+		deletingFlags: []string{"set", "unset"}, // they can shorten the retention
+		onInterrupt:   requestAdvice,
+	})
 }
 
 func addPartitionsCommand(o *globalFlags) *cobra.Command {
-	return &cobra.Command{
+	return withRules(&cobra.Command{
 		Use: "add-partitions NAME COUNT", Short: "Add partitions to a topic", Args: checkArgs(cobra.ExactArgs(2)),
 		Long: `Adding partitions changes the key-to-partition mapping, so old and new records with the same key may
 be in different partitions.`,
@@ -62,9 +67,9 @@ be in different partitions.`,
 					return err
 				}
 				return o.print(cmd.OutOrStdout(), map[string]any{"topic": a[0], "partitions": total}, func(w io.Writer) {
-					fmt.Fprintf(w, "%s has %s\n", a[0], pluralize(int64(total), "partition"))
+					fmt.Fprintf(w, "%s has %s\n", a[0], quantity.Count(int64(total), "partition"))
 				})
 			})
 		},
-	}
+	}, rules{connects: toAnyLog, onInterrupt: requestAdvice})
 }

@@ -87,9 +87,9 @@ func formatTotal(partitions []partitionJSON) string {
 		bytes += p.Bytes
 	}
 
-	total := pluralize(offsets, "offset") + "; " + quantity.FormatSize(bytes) + " per replica"
+	total := quantity.Count(offsets, "offset") + "; " + quantity.FormatSize(bytes) + " per replica"
 	if unknown > 0 {
-		total += ", not counting " + pluralize(unknown, "unknown partition")
+		total += ", not counting " + quantity.Count(unknown, "unknown partition")
 	}
 	return total
 }
@@ -143,7 +143,7 @@ func describeAnyTopicCommand(o *globalFlags) *cobra.Command {
 		}
 		return o.withLog(cmd, func(c logClient) error { return describeOffsets(cmd, o, c, a[0]) })
 	}
-	return cmd
+	return withRules(cmd, rules{connects: toAnyLog})
 }
 
 func describeOffsets(cmd *cobra.Command, o *globalFlags, c logClient, name string) error {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"logbook/engine/internal/schedule"
 	"logbook/engine/internal/stall"
 )
 
@@ -34,7 +35,7 @@ func (c *conn) admitWhileStarting(key kmsg.Key) error {
 
 	// An error is safer than a reset, which franz-go can take for missing SASL. But outdated ACLs
 	// could give an error that no client retries.
-	if failsRetriably(key) && !c.f.svc.EnforcesACLs() {
+	if failsRetriably(key) && !c.f.svc.Access().EnforcesACLs() {
 		c.awaitMetadata(metadataWaitTimeout - time.Since(c.f.started))
 		return nil
 	}
@@ -70,9 +71,7 @@ func (c *conn) awaitMetadata(timeout time.Duration) {
 	ctx, cancel := stall.WithTimeout(c.f.drain, timeout)
 	defer cancel()
 	for !c.f.svc.CaughtUp() {
-		select {
-		case <-time.After(5 * time.Millisecond):
-		case <-ctx.Done():
+		if schedule.Sleep(ctx, 5*time.Millisecond) != nil {
 			return
 		}
 	}

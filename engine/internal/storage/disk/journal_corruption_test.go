@@ -133,6 +133,24 @@ func TestCorruptJournalRecord(t *testing.T) {
 	assert.Positive(t, refused)
 }
 
+// The first write to a journal is not taken for the torn start of a file that was being reused.
+func TestCorruptFirstWriteInOlderFile(t *testing.T) {
+	for rounds := 1; ; rounds++ {
+		disk, _ := crashedJournal(t, rounds)
+		second, err := vfs.ReadFile(disk, journalFiles[1], 1<<20)
+		require.NoError(t, err)
+		if !bytes.Contains(second, []byte("round")) {
+			continue
+		}
+
+		disk.Edit(journalFiles[0], func(b []byte) []byte {
+			return bytes.Replace(b, []byte("round 0"), []byte("ROUND 0"), 1)
+		})
+		assert.ErrorAs(t, vfs.ReplayJournal(disk, "data"), new(*vfs.JournalDamageError))
+		return
+	}
+}
+
 // A truncated journal is reported and left in place.
 func TestTruncatedJournal(t *testing.T) {
 	const name = "data/appends-0.journal"
@@ -159,6 +177,21 @@ func TestTruncatedJournal(t *testing.T) {
 		assert.Contains(t, damage.Error(), "is truncated")
 		_, err := disk.OpenRead(name)
 		require.NoError(t, err, "the journal must be kept")
+	}
+}
+
+// Files of equal size do not give each other away, so the records must show the truncation.
+func TestBothJournalFilesTruncated(t *testing.T) {
+	whole, _ := crashedJournal(t, 2)
+	journal, err := vfs.ReadFile(whole, journalFiles[0], 1<<20)
+	require.NoError(t, err)
+
+	for size := range len(bytes.TrimRight(journal, "\x00")) {
+		disk := whole.Kill()
+		for _, name := range journalFiles {
+			disk.Edit(name, func(b []byte) []byte { return b[:size] })
+		}
+		require.ErrorContains(t, vfs.ReplayJournal(disk, "data"), "is truncated", "at %d bytes", size)
 	}
 }
 
