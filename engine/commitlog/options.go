@@ -96,7 +96,6 @@ const (
 	SyncOS
 )
 
-// orOS returns fsys, or vfs.OS if fsys is nil.
 func orOS(fsys vfs.FS) vfs.FS {
 	if fsys == nil {
 		return vfs.OS
@@ -126,14 +125,14 @@ func (o Options) withDefaults() (Options, error) {
 	setDefault(&o.IndexBytes, 4<<10)
 	setDefault(&o.CheckpointBytes, 16<<20)
 	setDefault(&o.CompactionBytes, 128<<20)
-	setDefault(&o.MaxRecordBytes, 1<<20)
-	setDefault(&o.MaxKeyBytes, 64<<10)
-	setDefault(&o.MaxBatchBytes, 32<<20)
+	limits := Limits{o.MaxRecordBytes, o.MaxKeyBytes, o.MaxBatchBytes}.withDefaults()
+	o.MaxRecordBytes, o.MaxKeyBytes, o.MaxBatchBytes = limits.MaxRecordBytes, limits.MaxKeyBytes, limits.MaxBatchBytes
 	for _, x := range []struct {
 		name  string
 		value int64
 	}{
-		{"SyncEvery", int64(o.SyncEvery)}, {"SegmentBytes", o.SegmentBytes}, {"IndexBytes", o.IndexBytes}, {"CheckpointBytes", o.CheckpointBytes},
+		{"SyncEvery", int64(o.SyncEvery)}, {"SegmentBytes", o.SegmentBytes}, {"IndexBytes", o.IndexBytes},
+		{"CheckpointBytes", o.CheckpointBytes},
 		{"CompactionBytes", o.CompactionBytes}, {"MaxRecordBytes", int64(o.MaxRecordBytes)},
 		{"MaxKeyBytes", int64(o.MaxKeyBytes)}, {"MaxBatchBytes", int64(o.MaxBatchBytes)},
 	} {
@@ -143,7 +142,8 @@ func (o Options) withDefaults() (Options, error) {
 	}
 	switch {
 	case o.SegmentBytes > maxSegmentBytes:
-		return o, fmt.Errorf("commitlog: SegmentBytes is %d, which exceeds the maximum of %d", o.SegmentBytes, int64(maxSegmentBytes))
+		return o, fmt.Errorf("commitlog: SegmentBytes is %d, which exceeds the maximum of %d",
+			o.SegmentBytes, int64(maxSegmentBytes))
 	case o.Recovery != TruncateTail && o.Recovery != Strict:
 		return o, fmt.Errorf("commitlog: unknown recovery policy %d", o.Recovery)
 	case o.Sync < SyncAlways || o.Sync > SyncOS:

@@ -100,10 +100,8 @@ func (r *Reader) nextFrame() (*record.Frame, error) {
 	}
 }
 
-// contains reports whether a segment is still part of the log.
 func (l *Log) contains(s *segment) bool { return slices.Contains(l.view.Load().segments, s) }
 
-// minOffset returns the lowest offset that r may read.
 func (r *Reader) minOffset(v *view) int64 {
 	if r.includeDeleted {
 		return v.segments[0].base
@@ -332,5 +330,6 @@ func (l *Log) checkSegmentEnd(s *segment, at, next, endOffset int64) error {
 	if next == endOffset || (l.compacted.Load() && next < endOffset) {
 		return nil
 	}
-	return l.wrapScanError(s.path, at, next, &sequenceError{fmt.Sprintf("the segment ends at offset %d, but the next one begins at %d", next, endOffset)})
+	what := fmt.Sprintf("the segment ends at offset %d, but the next one begins at %d", next, endOffset)
+	return l.wrapScanError(s.path, at, next, &sequenceError{what})
 }

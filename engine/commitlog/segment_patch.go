@@ -33,13 +33,10 @@ func (p *segmentPatch) keepFrame(at int64, f *record.Frame) {
 	p.pieces = append(p.pieces, piece{from: at, to: at + n})
 }
 
-// fillGap adds empty batches for the offsets [from, to).
 func (p *segmentPatch) fillGap(from, to int64, epoch int32) error {
 	const maxSpan = 1 << 30
 	for ; from < to; from += maxSpan {
-		batch, err := record.V2.AppendFrames(nil, nil, record.Encoding{
-			KeepOffsets: true, BaseOffset: from, LastOffset: min(to, from+maxSpan) - 1, LeaderEpoch: epoch,
-		})
+		batch, err := record.V2.AppendFrames(nil, nil, fillerEncoding(from, min(to, from+maxSpan)-1, epoch))
 		if err != nil {
 			return err
 		}

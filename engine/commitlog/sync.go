@@ -15,10 +15,7 @@ type syncState struct {
 func (l *Log) Sync() error {
 	l.writeMu.Lock()
 	defer l.writeMu.Unlock()
-	l.mu.Lock()
-	err := l.checkWritable()
-	l.mu.Unlock()
-	if err != nil {
+	if err := l.Usable(); err != nil {
 		return err
 	}
 	if l.opt.Sync == SyncInterval && l.unsyncedRecords() == 0 {
@@ -50,6 +47,8 @@ func (l *Log) syncRound(group *commitGroup, flushed bool) error {
 // l.writeMu must be held.
 func (l *Log) syncActive(flushed bool) error {
 	s := l.active
+	// The kernel reports a failure only once, so after a failed background fsync the one below would
+	// succeed although records are missing from the disk.
 	if err := l.sync.background.wait(); err != nil {
 		return err
 	}
@@ -83,9 +82,11 @@ func (l *Log) syncActive(flushed bool) error {
 const markInterval = 16
 
 // writeMark saves the end of the active segment as the sync mark. The caller must have fsynced the
-// segment.
+// segment. If the mark were ahead of the disk, recovery would take an ordinary crash for
+// corruption.
 func (l *Log) writeMark(clean, durable bool) error {
 	s := l.active
 	l.sync.roundsSinceMark = 0
-	return l.sync.mark.write(syncMark{segment: s.base, position: s.size, next: s.end, clean: clean, unsyncedTail: l.allowsUnsyncedTail()}, durable)
+	mark := syncMark{segment: s.base, position: s.size, next: s.end, clean: clean, unsyncedTail: l.allowsUnsyncedTail()}
+	return l.sync.mark.write(mark, durable)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"logbook/engine/internal/fault"
 	"logbook/engine/record"
 )
 
@@ -105,7 +106,6 @@ func rewriteAndSync(s *segment, startPos int64) error {
 	return s.file.Sync()
 }
 
-// removeIndex durably deletes a segment's index file.
 func (l *Log) removeIndex(s *segment) error {
 	err := l.fs.Remove(s.indexPath())
 	if isNotExist(err) {
@@ -120,13 +120,13 @@ func (l *Log) removeIndex(s *segment) error {
 	return nil
 }
 
-func isCorruption(err error) bool {
-	_, ok := errors.AsType[*CorruptionError](err)
-	return ok
-}
+func isCorruption(err error) bool { return fault.Is[*CorruptionError](err) }
 
 // checkDurable verifies that recovery found all fsynced data: the valid batches must reach the sync mark,
 // and that position must be a batch boundary.
+//
+// Invalid bytes before the mark are no torn write. Truncating them would silently drop acknowledged
+// records, and give their offsets to new ones.
 func (l *Log) checkDurable(s *segment, x *index, t tailInfo, end int64, tornErr error) error {
 	if end < t.durable {
 		if tornErr != nil {
@@ -188,12 +188,14 @@ func (l *Log) discardTornTail(s *segment, x *index, end int64, cause error) erro
 		cause = cmp.Or(ce.Err, errors.New(ce.Reason))
 	}
 	r := &l.recovery
-	details := []any{"file", s.path, "at", end, "bytes", last - end, "intact batches in it", len(tail.intact), "next offset", x.next, "cause", cause}
+	details := []any{"file", s.path, "at", end, "bytes", last - end,
+		"intact batches in it", len(tail.intact), "next offset", x.next, "cause", cause}
 	if len(tail.intact) > 0 || tail.unsearched {
 		if r.CutBackup, err = l.writeBackup(x.next, tail.data, backupSuffix); err != nil {
 			return fmt.Errorf("commitlog: saving a torn tail that holds intact batches: %w", err)
 		}
-		l.opt.Logger.Error("truncated a torn tail that holds intact batches; if the disk corrupted it, they may have been acknowledged",
+		l.opt.Logger.Error("truncated a torn tail that holds intact batches; "+
+			"if the disk corrupted it, they may have been acknowledged",
 			append(details, "kept in", r.CutBackup)...)
 	} else {
 		details = append(details, l.keepTornTail(x.next, tail.data)...)

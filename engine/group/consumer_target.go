@@ -6,7 +6,6 @@ import (
 	"time"
 )
 
-// serverAssignor returns the server-side assignor with the given Kafka name.
 func serverAssignor(name string) (Assignor, error) {
 	switch name {
 	case "", "uniform":
@@ -49,13 +48,10 @@ func (g *Consumer) updateTarget(topics Topics, force bool) {
 // target has changed.
 func (g *Consumer) computeTarget() (moved bool) {
 	var subs []Subscriber
-	votes := map[string]int{}
-	for _, id := range slices.Sorted(maps.Keys(g.members)) {
-		m := g.members[id]
-		subs = append(subs, Subscriber{Member: id, Topics: m.subscribed, Owned: m.target})
-		votes[m.assignor]++
+	for _, m := range sortedByID(g.members) {
+		subs = append(subs, Subscriber{Member: m.id, Topics: m.subscribed, Owned: m.target})
 	}
-	assignor, _ := serverAssignor(mostVoted(votes)) // cannot fail: the name was validated when the heartbeat arrived
+	assignor, _ := serverAssignor(g.Assignor()) // cannot fail: the name was validated when the heartbeat arrived
 	targets := assignor.Assign(subs, g.counts)
 	for id, m := range g.members {
 		target := sorted(targets[id])
@@ -75,7 +71,8 @@ func mostVoted(votes map[string]int) (best string) {
 	return best
 }
 
-// reconcile moves a member towards its target assignment.
+// reconcile moves a member towards its target assignment. It revokes first, and assigns a partition
+// only once its previous owner has released it, and so has had the chance to commit.
 func (g *Consumer) reconcile(now time.Time, m *consumerMember) {
 	if len(m.revoking) > 0 {
 		return // wait for the member to acknowledge the revocation

@@ -12,8 +12,7 @@ import (
 )
 
 // Each replica's high watermark is checkpointed to a file, so that a restarted leader can serve committed records
-// before its followers reconnect. A saved value may be lower than the true high watermark, but never higher. Losing
-// the file delays reads but loses no records.
+// before its followers reconnect. Losing the file delays reads but loses no records.
 
 const checkpointName = "high-watermarks"
 
@@ -25,7 +24,9 @@ type highWatermarkCheckpoint struct {
 	fs   vfs.FS
 	file string
 
-	mu      sync.Mutex
+	mu sync.Mutex
+	// An offset may trail its partition's high watermark, but must not exceed it. After a restart,
+	// consumers could otherwise read records that a failover may still lose.
 	offsets map[string]int64
 	lowered bool // a high watermark was lowered or removed since the file was last written
 }
@@ -52,7 +53,7 @@ func (c *highWatermarkCheckpoint) get(p Partition) int64 {
 	return c.offsets[p.String()]
 }
 
-// set updates a high watermark in memory. The next save persists it.
+// set updates a high watermark in memory. The next write persists it.
 func (c *highWatermarkCheckpoint) set(p Partition, hw int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -106,14 +107,6 @@ func (c *highWatermarkCheckpoint) saveIfLowered() error {
 	return c.write()
 }
 
-// save calls fn with the map of high watermarks, so that it can update them, and then writes the checkpoint file.
-func (c *highWatermarkCheckpoint) save(fn func(offsets map[string]int64)) error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	fn(c.offsets)
-	return c.write()
-}
-
 func (c *highWatermarkCheckpoint) write() error {
 	data, err := json.Marshal(c.offsets)
 	if err != nil {
@@ -127,13 +120,15 @@ func (c *highWatermarkCheckpoint) write() error {
 // saveHighWatermarks checkpoints the high watermarks of all replicas. It reads them under the checkpoint's lock, so
 // that it cannot overwrite a value that a concurrent truncation has just lowered.
 func (n *Node) saveHighWatermarks(drivers []*replicaDriver) error {
-	return n.checkpoint.save(func(offsets map[string]int64) {
-		for _, d := range drivers {
-			if hw, ok := d.checkpointValue(); ok {
-				offsets[d.partition.String()] = hw
-			}
+	c := n.checkpoint
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, d := range drivers {
+		if hw := d.hw.Load(); d.logOpen.Load() {
+			c.offsets[d.partition.String()] = hw
 		}
-	})
+	}
+	return c.write()
 }
 
 // checkpointInterval is how often changed high watermarks are saved.

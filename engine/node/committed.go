@@ -12,7 +12,6 @@ import (
 // of a repair, so a leader says in its responses that it knows of none (replica.Message.Intact).
 // Its followers remember when it does not say so, because they may lead next, with the same log.
 
-// markIntact sets the Intact field of a response to a fetch.
 func (d *replicaDriver) markIntact(m replica.Message) replica.Message {
 	switch {
 	case d.everRepaired.Load():
@@ -38,16 +37,16 @@ func (d *replicaDriver) recordIntact(m replica.Message) {
 	}
 }
 
-// reportKept logs, once per leader epoch, that a response has made this follower pause.
-func (d *replicaDriver) reportKept(m replica.Message) {
+// logRefusedTruncation logs, once per leader epoch, that a response has made this follower pause.
+func (d *replicaDriver) logRefusedTruncation(m replica.Message) {
 	if !m.Intact || m.Kind == replica.Frames {
 		return
 	}
 
 	d.mu.Lock()
 	problem := d.machine.Status().Problem
-	isNew := fault.Is[*replica.CommittedError](problem) && !d.keptReported
-	d.keptReported = d.keptReported || isNew
+	isNew := fault.Is[*replica.CommittedError](problem) && !d.refusalLogged
+	d.refusalLogged = d.refusalLogged || isNew
 	d.mu.Unlock()
 	if !isNew {
 		return

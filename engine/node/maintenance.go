@@ -16,6 +16,7 @@ import (
 // Errors: *NotLeaderError, *NoReplicaError, *MissingReplicaError, *CorruptReplicaError, ErrClosed, and any error from
 // commitlog.Log.AdvanceLogStart.
 func (n *Node) DeleteRecords(p Partition, below int64) (int64, error) {
+	// The high watermark follows the log start offset, so going further would commit unreplicated writes.
 	return n.trimLog(p, func(l *commitlog.Log, hw int64) error { return advanceLogStart(l, min(below, hw)) })
 }
 
@@ -79,8 +80,8 @@ func (n *Node) SnapshotProducers(p Partition) error {
 	return d.checkCorruption(d.log.SnapshotProducers())
 }
 
-// ExpireProducers makes a leader or follower forget its idle producers; see commitlog.Log.ExpireProducers. A producer that
-// returns may continue with any sequence number. It skips replicas whose log is not open.
+// ExpireProducers makes a leader or follower forget its idle producers; see commitlog.Log.ExpireProducers. A producer
+// that returns may continue with any sequence number. It skips replicas whose log is not open.
 func (n *Node) ExpireProducers(p Partition, idle time.Duration) {
 	d, err := n.lookupOpen(p)
 	if err != nil {
@@ -103,6 +104,8 @@ func (n *Node) Compact(p Partition, tombstoneAge, age time.Duration) error {
 	if err != nil {
 		return err
 	}
+	// A later record may yet be truncated or aborted. If it had replaced its key's committed value,
+	// the key would be left with none.
 	stable, err := d.log.StableOffset(d.hw.Load())
 	if err == nil {
 		if d.hasFollowerBelow(stable) {
@@ -168,7 +171,9 @@ func (n *Node) Recover(p Partition, done func(error)) {
 	n.runCommand(p, replica.Machine.Recover, done)
 }
 
-func (n *Node) runCommand(p Partition, start func(replica.Machine, time.Time, uint64) []replica.Effect, done func(error)) {
+func (n *Node) runCommand(
+	p Partition, start func(replica.Machine, time.Time, uint64) []replica.Effect, done func(error),
+) {
 	d, err := n.lookupDriver(p)
 	if err != nil {
 		done(err)

@@ -33,7 +33,8 @@ type SequenceError struct {
 }
 
 func (e *SequenceError) Error() string {
-	return fmt.Sprintf("node: %s: out-of-order sequence number from producer %d: got %d, expected %d", e.Partition, e.ProducerID, e.Got, e.Expected)
+	return fmt.Sprintf("node: %s: out-of-order sequence number from producer %d: got %d, expected %d",
+		e.Partition, e.ProducerID, e.Got, e.Expected)
 }
 
 func (*SequenceError) Fault() (failure.Code, fault.Number) {
@@ -48,7 +49,8 @@ type ProducerFencedError struct {
 }
 
 func (e *ProducerFencedError) Error() string {
-	return fmt.Sprintf("node: %s: producer %d is fenced: its epoch %d is older than the current epoch %d", e.Partition, e.ProducerID, e.Epoch, e.Known)
+	return fmt.Sprintf("node: %s: producer %d is fenced: its epoch %d is older than the current epoch %d",
+		e.Partition, e.ProducerID, e.Epoch, e.Known)
 }
 
 func (*ProducerFencedError) Fault() (failure.Code, fault.Number) {
@@ -57,15 +59,20 @@ func (*ProducerFencedError) Fault() (failure.Code, fault.Number) {
 
 // producerCache is a leader's producer state for one partition.
 type producerCache struct {
+	// Invariant: byID and recent hold the same producers, at most maxProducers.
 	byID   map[int64]*producerState
 	recent list.List // producer IDs, least recently used first
 }
 
 type producerState struct {
+	// epoch is the producer epoch. A batch with a lower one comes from an instance that has been
+	// replaced, and would duplicate its successor's work.
 	epoch    int16
-	lruEntry *list.Element    // element in producerCache.recent
-	batches  []*producerBatch // latest batches, oldest first
-	refused  []int32          // sequence numbers that checkFirstBatch has refused in this epoch, until a batch is accepted
+	lruEntry *list.Element // element in producerCache.recent
+	// batches has the latest batches of this producer epoch, oldest first: as many as can be in
+	// flight, so that any retry finds its original and is not stored twice.
+	batches []*producerBatch
+	refused []int32 // sequence numbers that checkFirstBatch has refused in this epoch, until a batch is accepted
 
 	inTxn bool // a transaction is open
 	// lastEndedTxn is used to drop duplicate transaction markers. A producer's transactions are numbered in order, and
@@ -93,7 +100,8 @@ func (s *producerCache) getOrCreate(id int64, epoch int16) *producerState {
 func (s *producerCache) expire(ids []int64) {
 	for _, id := range ids {
 		st := s.byID[id]
-		if st == nil || st.inTxn || st.pendingMarker != nil || slices.ContainsFunc(st.batches, func(b *producerBatch) bool { return b.append != nil }) {
+		inFlight := func(b *producerBatch) bool { return b.append != nil }
+		if st == nil || st.inTxn || st.pendingMarker != nil || slices.ContainsFunc(st.batches, inFlight) {
 			continue
 		}
 		s.recent.Remove(st.lruEntry)
@@ -111,7 +119,6 @@ func (st *producerState) setEpoch(epoch int16) {
 	}
 }
 
-// endTransaction applies a commit or abort marker.
 func (st *producerState) endTransaction() {
 	st.inTxn = false
 	for _, b := range st.batches {
@@ -129,7 +136,6 @@ type producerBatch struct {
 	ended bool
 }
 
-// nextSequence increments a sequence number, wrapping around to 0.
 func nextSequence(sequence int32) int32 {
 	if sequence == math.MaxInt32 {
 		return 0
@@ -139,6 +145,9 @@ func nextSequence(sequence int32) int32 {
 
 // checkBatch validates a batch's epoch, transaction state and sequence number. If the batch is a retry, it returns the
 // original.
+//
+// A gap in the sequence means that an earlier batch has failed. If this one were accepted, the
+// retry of that batch would be out of order, and its records would be lost.
 func (s *producerCache) checkBatch(p Partition, b commitlog.ProducerBatch) (duplicate *producerBatch, err error) {
 	st := s.byID[b.ID]
 	switch {
@@ -227,7 +236,6 @@ func (d *replicaDriver) checkFirstBatch(b commitlog.ProducerBatch, order Order) 
 	return errResendInOrder
 }
 
-// addBatch updates a producer's state with a data batch or a transaction marker.
 func (s *producerCache) addBatch(b commitlog.ProducerBatch, at commitlog.Appended, a *pendingAppend) {
 	st := s.getOrCreate(b.ID, b.Epoch)
 	st.setEpoch(b.Epoch)
@@ -242,11 +250,14 @@ func (s *producerCache) addBatch(b commitlog.ProducerBatch, at commitlog.Appende
 	}
 }
 
-// assertInvariants panics if the state is inconsistent after a producer's batch was added. It runs in test binaries only.
+// assertInvariants panics if the state is inconsistent after a producer's batch was added. It runs
+// in test binaries only.
 func (s *producerCache) assertInvariants(id int64) {
 	st := s.byID[id]
-	if len(s.byID) != s.recent.Len() || len(s.byID) > maxProducers || st.lruEntry != s.recent.Back() || len(st.batches) > batchesPerProducer {
-		panic(fmt.Sprintf("node: invariant violated: %d producers, %d in the LRU list, %d batches of producer %d", len(s.byID), s.recent.Len(), len(st.batches), id))
+	if len(s.byID) != s.recent.Len() || len(s.byID) > maxProducers ||
+		st.lruEntry != s.recent.Back() || len(st.batches) > batchesPerProducer {
+		panic(fmt.Sprintf("node: invariant violated: %d producers, %d in the LRU list, %d batches of producer %d",
+			len(s.byID), s.recent.Len(), len(st.batches), id))
 	}
 }
 
@@ -258,7 +269,8 @@ func (s *producerCache) assertInvariants(id int64) {
 // without numbering, and fail an append whose outcome is unknown instead of retrying it.
 func (d *replicaDriver) loadProducers() error {
 	s := &producerCache{byID: map[int64]*producerState{}}
-	err := d.checkCorruption(d.log.ProducerBatches(func(b commitlog.ProducerBatch, at commitlog.Appended) { s.addBatch(b, at, nil) }))
+	add := func(b commitlog.ProducerBatch, at commitlog.Appended) { s.addBatch(b, at, nil) }
+	err := d.checkCorruption(d.log.ProducerBatches(add))
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if err != nil {
@@ -269,8 +281,8 @@ func (d *replicaDriver) loadProducers() error {
 	return nil
 }
 
-// needsProducers reports whether the producer state has yet to be loaded. Corruption elsewhere in the log is no obstacle,
-// because loading reads only the latest snapshot and the batches after it. d.mu must be held.
+// needsProducers reports whether the producer state has yet to be loaded. Corruption elsewhere in the log is no
+// obstacle, because loading reads only the latest snapshot and the batches after it. d.mu must be held.
 func (d *replicaDriver) needsProducers() bool { return d.producers == nil && !d.producersCorrupt }
 
 // checkProducer validates an idempotent append. It marks a retry as a duplicate, and adds a new batch to the producer
@@ -315,7 +327,8 @@ func (d *replicaDriver) producerLoadError() error {
 	case corruption == nil:
 		return ErrProducersUnknown
 	case d.machine.InSync() > 1:
-		return fmt.Errorf("%w: this replica is corrupt and is waiting for a leader change: %v", ErrProducersUnknown, *corruption)
+		return fmt.Errorf("%w: this replica is corrupt and is waiting for a leader change: %v",
+			ErrProducersUnknown, *corruption)
 	}
 	return *corruption
 }

@@ -17,14 +17,8 @@ import (
 // reopenInterval is the delay between attempts to reopen a failed log.
 const reopenInterval = 5 * time.Second
 
-// scheduleReopen schedules an attempt to reopen the failed logs, unless one is already scheduled.
-func (n *Node) scheduleReopen() {
-	if scheduleOnce(&n.reopenAt, n.now().Add(reopenInterval)) && n.opt.Wake != nil {
-		n.opt.Wake()
-	}
-}
+func (n *Node) scheduleReopen() { n.scheduleOnce(&n.reopenAt, reopenInterval) }
 
-// reopenFailed tries to reopen every failed replica, and schedules another attempt if any remain.
 func (n *Node) reopenFailed() {
 	for _, d := range n.sortedDrivers() {
 		if !n.tryReopen(d) {
@@ -95,10 +89,11 @@ func (n *Node) replaceDriver(old *replicaDriver) *replicaDriver {
 // applies to a leader that acknowledges writes before fsync, because it may have lost records that its followers have.
 func (d *replicaDriver) mustFailOverFirst() bool {
 	a := d.assigned.Load()
-	return d.node.opt.Unsynced != nil && d.node.opt.Unsynced(d.partition) != (commitlog.Unsynced{}) && a != nil && a.Leader == d.node.opt.ID && len(a.Replicas) > 1
+	opt := &d.node.opt
+	defersFsync := opt.Unsynced != nil && opt.Unsynced(d.partition) != (commitlog.Unsynced{})
+	return defersFsync && a != nil && a.Leader == opt.ID && len(a.Replicas) > 1
 }
 
-// finishReopen logs the result and gives the reopened replica its latest assignment.
 func (n *Node) finishReopen(old, fresh *replicaDriver) {
 	fresh.mu.Lock()
 	openErr := fresh.openErr
@@ -113,7 +108,6 @@ func (n *Node) finishReopen(old, fresh *replicaDriver) {
 	}
 }
 
-// probeDisk writes, fsyncs and removes a test file in dir.
 func (n *Node) probeDisk(dir string) error {
 	name := filepath.Join(dir, "probe"+vfs.TempSuffix)
 	err := vfs.WriteNew(n.fs, name, make([]byte, 64<<10))

@@ -84,17 +84,18 @@ func (r *Replica) Recover(now time.Time, id uint64) []Effect {
 	return r.startCommand(now, &command{id: id, recover: true})
 }
 
-func (r *Replica) startCommand(now time.Time, j *command) []Effect {
+func (r *Replica) startCommand(now time.Time, cmd *command) []Effect {
 	r.beginInput(now)
 	switch {
 	case r.follower == nil && r.assignment.Leader == r.cfg.ID:
-		r.emit(Finished{j.id, fmt.Errorf("replica: broker %d is the leader in epoch %d; run this command on a follower", r.cfg.ID, r.assignment.LeaderEpoch)})
+		r.emit(Finished{cmd.id, fmt.Errorf("replica: broker %d is the leader in epoch %d; run this command on a follower",
+			r.cfg.ID, r.assignment.LeaderEpoch)})
 	case r.follower == nil:
-		r.emit(Finished{j.id, &NotLeaderError{Leader: r.assignment.Leader, LeaderEpoch: r.assignment.LeaderEpoch}})
+		r.emit(Finished{cmd.id, &NotLeaderError{Leader: r.assignment.Leader, LeaderEpoch: r.assignment.LeaderEpoch}})
 	default:
 		r.finishCommand(ErrSuperseded)
-		j.from = r.log.LogStartOffset
-		r.follower.manual.command, r.follower.manual.verified = j, false
+		cmd.from = r.log.LogStartOffset
+		r.follower.manual.command, r.follower.manual.verified = cmd, false
 		r.resumeCommand()
 	}
 	return r.takeEffects()
@@ -103,12 +104,12 @@ func (r *Replica) startCommand(now time.Time, j *command) []Effect {
 // resumeCommand continues an interrupted CatchUp or Recover operation. It skips the part of the log that is already
 // known to match the leader's.
 func (r *Replica) resumeCommand() {
-	j := r.follower.manual.command
-	if j.awaitingISR {
+	cmd := r.follower.manual.command
+	if cmd.awaitingISR {
 		r.fetchNext()
 		return
 	}
-	j.verifying = false
+	cmd.verifying = false
 	r.requestDigests()
 }
 
@@ -127,7 +128,8 @@ func (r *Replica) handleDigests(m Message) {
 	if m.Offset > f.manual.command.from {
 		if m.Offset > r.log.LogEndOffset {
 			r.handleMismatch(r.log.LogEndOffset,
-				fmt.Sprintf("the leader's log starts at offset %d, but the follower's ends at %d", m.LogStartOffset, r.log.LogEndOffset), m)
+				fmt.Sprintf("the leader's log starts at offset %d, but the follower's ends at %d",
+					m.LogStartOffset, r.log.LogEndOffset), m)
 			return
 		}
 		f.manual.command.from = m.Offset
@@ -152,12 +154,14 @@ func (r *Replica) Compared(now time.Time, matchEnd int64, differs bool, err erro
 	case differs:
 		r.handleMismatch(matchEnd, "the batch digests differ", m)
 	case matchEnd < r.log.LogEndOffset && matchEnd >= m.LogEndOffset:
-		r.handleMismatch(matchEnd, fmt.Sprintf("the leader's log ends at offset %d, the follower's at %d", m.LogEndOffset, r.log.LogEndOffset), m)
+		r.handleMismatch(matchEnd, fmt.Sprintf("the leader's log ends at offset %d, the follower's at %d",
+			m.LogEndOffset, r.log.LogEndOffset), m)
 	case matchEnd < r.log.LogEndOffset && len(m.Digests) > 0:
 		f.manual.command.from = matchEnd
 		r.requestDigests()
 	case matchEnd < r.log.LogEndOffset:
-		r.pauseFetching(fmt.Errorf("replica: cannot compare logs: the leader sent no batch hashes for offsets [%d, %d)", matchEnd, m.LogEndOffset))
+		r.pauseFetching(fmt.Errorf(
+			"replica: cannot compare logs: the leader sent no batch hashes for offsets [%d, %d)", matchEnd, m.LogEndOffset))
 	default:
 		r.handleMatch(matchEnd)
 	}
@@ -195,7 +199,6 @@ func (r *Replica) handleMismatch(at int64, detail string, m Message) {
 	r.truncateLog(at)
 }
 
-// finishCommand reports err as the result of the CatchUp or Recover command in progress, if there is one.
 func (r *Replica) finishCommand(err error) {
 	if f := r.follower; f.manual.command != nil {
 		r.emit(Finished{f.manual.command.id, err})
@@ -234,7 +237,6 @@ func (r *Replica) completeRecovery() {
 	}
 }
 
-// failRecovery fails the command in progress, if any. The log must then be verified again.
 func (r *Replica) failRecovery(why error) {
 	r.follower.manual.verified = false
 	r.finishCommand(why)

@@ -79,7 +79,6 @@ func (r *Replica) CheckWrite(acks Acks) error {
 	return nil
 }
 
-// minISR returns the effective min.insync.replicas, capped at the replica count.
 func (r *Replica) minISR() int {
 	if r.cfg.MinISR != nil {
 		return r.cfg.MinISR(r.assignment.Countable())
@@ -120,7 +119,7 @@ func (r *Replica) completeWrites(minLogEnd int64) {
 	})
 }
 
-func (r *Replica) writeResult(w *Write, held int64) (done bool, err error) {
+func (r *Replica) writeResult(w *Write, minLogEnd int64) (done bool, err error) {
 	switch w.Acks {
 	case OnLeader:
 		return true, nil
@@ -129,7 +128,7 @@ func (r *Replica) writeResult(w *Write, held int64) (done bool, err error) {
 		if r.assignment.hasEligibleLeaders() {
 			// The high watermark is frozen while there are eligible leader replicas (KIP-966). Wait only until the ISR
 			// members hold the write; checkMinISR then fails it.
-			safe = held
+			safe = minLogEnd
 		}
 		if safe < w.NextOffset {
 			return false, nil
@@ -146,8 +145,12 @@ func (r *Replica) writeResult(w *Write, held int64) (done bool, err error) {
 	return true, r.checkMinISR(true)
 }
 
-// checkMinISR returns an error if the ISR is below min.insync.replicas. It also does so while a replica outside the
-// ISR is eligible to lead (KIP-966), because that replica could be elected without having the write.
+// checkMinISR returns an error if the ISR is below min.insync.replicas. It also does so while a
+// replica outside the ISR is eligible to lead (KIP-966), because that replica could be elected
+// without having the write.
+//
+// A write is checked again before it is acknowledged. The ISR may have shrunk to the leader alone
+// meanwhile, which moves the high watermark past a record that one disk failure would lose.
 func (r *Replica) checkMinISR(stored bool) error {
 	required := r.minISR()
 	if r.assignment.hasEligibleLeaders() {
@@ -190,7 +193,8 @@ func (r *Replica) replicationError(w *Write, failed map[BrokerID]string) error {
 	return &ReplicationError{Offset: w.BaseOffset, Failed: failed}
 }
 
-// expireWrites completes the writes whose deadline has passed.
+// expireWrites completes the writes whose deadline has passed. They stay in the log and may yet be
+// committed, so an error does not tell the producer that its write is gone.
 func (r *Replica) expireWrites() {
 	r.leader.writes = slices.DeleteFunc(r.leader.writes, func(w *Write) bool {
 		if w.deadline.IsZero() || r.now.Before(w.deadline) {
@@ -206,16 +210,21 @@ func (r *Replica) expireWrites() {
 	})
 }
 
-// FailPendingWrites fails all pending writes with ErrLeadershipLost. Call it when another broker may have become leader.
+// FailPendingWrites fails all pending writes with ErrLeadershipLost. Call it when another broker
+// may have become leader.
 func (r *Replica) FailPendingWrites(now time.Time) []Effect {
 	r.beginInput(now)
+	r.failWrites()
+	return r.takeEffects()
+}
+
+func (r *Replica) failWrites() {
 	if r.leader != nil {
 		for _, w := range r.leader.writes {
 			r.emit(Done{w.ID, ErrLeadershipLost})
 		}
 		r.leader.writes = nil
 	}
-	return r.takeEffects()
 }
 
 // Abandon times out a pending write immediately. The write fails with a *ReplicationError if an in-sync follower has

@@ -51,6 +51,9 @@ func (c *Controller) sendMeet(to ...replica.BrokerID) {
 
 // createCluster generates the cluster id and the initial voter set, once all brokers have reported that they belong to
 // no cluster. Only the broker with the lowest id does this.
+//
+// A majority would not do. A founder that has lost its disk could then start a second cluster with
+// other empty brokers, beside the one that has the data.
 func (c *Controller) createCluster() {
 	if !c.isFounder() {
 		return
@@ -65,7 +68,7 @@ func (c *Controller) createCluster() {
 	}
 	count(c.self.Member, c.cfg.Role)
 	for _, id := range c.cfg.Brokers[1:] {
-		m, ok := c.met[id]
+		m, ok := c.introductions[id]
 		if !ok || m.Cluster != (topic.ID{}) {
 			if c.now.After(c.startedAt.Add(2 * c.sessionTimeout())) {
 				c.warnOnce("waiting for broker %d: bootstrapping a new cluster requires all brokers", id)
@@ -75,7 +78,8 @@ func (c *Controller) createCluster() {
 		count(m.Member, m.Role)
 	}
 	if len(voters) == 0 {
-		c.warnOnce("cannot bootstrap the cluster: none of the brokers %v is a voter; give at least one the role %s (LOGBOOK_ROLES)",
+		c.warnOnce("cannot bootstrap the cluster: none of the brokers %v is a voter; "+
+			"give at least one the role %s (LOGBOOK_ROLES)",
 			c.cfg.Brokers, metadata.DecidesOnly)
 		return
 	}
@@ -85,7 +89,7 @@ func (c *Controller) createCluster() {
 		return
 	}
 	c.self.Cluster, c.self.Voters, c.self.Learners, c.self.Forming = cluster, voters, learners, true
-	clear(c.met)
+	clear(c.introductions)
 	c.persistIdentity(c.announceCluster)
 }
 
@@ -104,7 +108,7 @@ func (c *Controller) announceCluster() {
 	all := true
 	for _, member := range slices.Concat(c.self.Voters, c.self.Learners) {
 		id := brokerOf(member)
-		if m, ok := c.met[id]; id != c.cfg.ID && (!ok || m.Cluster != c.self.Cluster) {
+		if m, ok := c.introductions[id]; id != c.cfg.ID && (!ok || m.Cluster != c.self.Cluster) {
 			all = false
 			c.emit(controller.Send{To: id, Message: c.formMessage()})
 		}
@@ -132,7 +136,6 @@ func (c *Controller) joinCluster() {
 	}
 }
 
-// handleMeet handles a Meet message, in which another broker reports its cluster id, Raft id and process role.
 func (c *Controller) handleMeet(from replica.BrokerID, q controller.Meet) {
 	_, known := c.image.Broker(from)
 	switch {
@@ -141,8 +144,8 @@ func (c *Controller) handleMeet(from replica.BrokerID, q controller.Meet) {
 		if q.Cluster != (topic.ID{}) && c.self.Forming && q.Cluster != c.self.Cluster {
 			c.warnOtherCluster(from, q.Cluster)
 		}
-		_, again := c.met[from]
-		c.met[from] = q
+		_, again := c.introductions[from]
+		c.introductions[from] = q
 		if !again || c.self.Forming {
 			c.advanceBootstrap() // this may be the last broker that the bootstrap was waiting for
 		}
@@ -153,7 +156,6 @@ func (c *Controller) handleMeet(from replica.BrokerID, q controller.Meet) {
 	}
 }
 
-// handleForm handles the message that gives a new broker its cluster id and the initial voters.
 func (c *Controller) handleForm(from replica.BrokerID, q controller.Form) {
 	switch {
 	case !c.broker.epochPersisted || c.self.Forming || q.Cluster == (topic.ID{}) || !slices.Contains(c.cfg.Brokers, from):
@@ -172,9 +174,9 @@ func (c *Controller) handleForm(from replica.BrokerID, q controller.Form) {
 	}
 }
 
-// warnOtherCluster logs that a broker belongs to a different cluster, and that its messages are ignored.
 func (c *Controller) warnOtherCluster(id replica.BrokerID, cluster topic.ID) {
-	c.warnOnce("ignoring broker %d: it belongs to cluster %s, not %s; check LOGBOOK_PEERS and its data directory", id, cluster, c.self.Cluster)
+	c.warnOnce("ignoring broker %d: it belongs to cluster %s, not %s; check LOGBOOK_PEERS and its data directory",
+		id, cluster, c.self.Cluster)
 }
 
 // admitMember adds a broker to the Raft configuration. It runs only on the active controller.
@@ -197,7 +199,9 @@ func (c *Controller) admitMember(from replica.BrokerID, q controller.Meet) {
 			return // until tickMembers has dropped its former member, which has lost its vote
 		}
 		r.Removed = false
-		c.proposeChange(func(*metadata.Image) ([]metadata.Record, error) { return []metadata.Record{{Broker: &r}}, nil }, func(error) {})
+		c.proposeChange(func(*metadata.Image) ([]metadata.Record, error) {
+			return []metadata.Record{{Broker: &r}}, nil
+		}, func(error) {})
 		return
 	}
 	join := confChange(raftpb.ConfChangeAddNode, q.Member)

@@ -11,8 +11,8 @@ import (
 	"logbook/engine/replica"
 )
 
-// CreateTopic starts creating a topic. The unfenced brokers create their partition logs first, and then the topic is
-// committed to the metadata log.
+// CreateTopic starts creating a topic. The unfenced brokers create their partition logs before the
+// topic is committed to the metadata log, so that a log that is missing later is known to be lost.
 func (c *Controller) CreateTopic(now time.Time, id uint64, spec controller.TopicSpec) []controller.Effect {
 	c.beginInput(now)
 	c.afterRegistration(func() { c.createTopic(spec, controller.CreateTries, c.commandDone(id)) })
@@ -78,7 +78,7 @@ func (c *Controller) ChangeTopic(now time.Time, id uint64, change controller.Top
 	c.afterRegistration(func() {
 		c.changeTopic(change, func(err error) {
 			if err == nil {
-				c.settle(change.Name, func(err error) {
+				c.pruneEligible(change.Name, func(err error) {
 					c.recoverTopic(change.Name, func() { c.commandDone(id)(err) })
 				})
 				return
@@ -89,12 +89,12 @@ func (c *Controller) ChangeTopic(now time.Time, id uint64, change controller.Top
 	return c.takeEffects()
 }
 
-// settle forgets the eligible replicas that a lower min.insync.replicas has made unnecessary. A
+// pruneEligible forgets the eligible replicas that a lower min.insync.replicas has made unnecessary. A
 // partition keeps them until its leader is healthy, because one of them may have to take over.
-func (c *Controller) settle(name string, done func(error)) {
+func (c *Controller) pruneEligible(name string, done func(error)) {
 	c.proposeChange(func(image *metadata.Image) ([]metadata.Record, error) {
 		all, err := controller.Settle(image, name, c.cfg.MinInSync)
-		delete(c.active.unsettled, name)
+		delete(c.active.staleEligible, name)
 
 		var ready []metadata.Record
 		for _, r := range all {
@@ -102,7 +102,7 @@ func (c *Controller) settle(name string, done func(error)) {
 			if c.isHealthy(r.Partition.Assignment.Leader, p) {
 				ready = append(ready, r)
 			} else {
-				c.active.unsettled[name] = true
+				c.active.staleEligible[name] = true
 			}
 		}
 		return ready, err
@@ -161,12 +161,14 @@ func (c *Controller) createPartitions(
 		c.proposeChange(func(image *metadata.Image) ([]metadata.Record, error) {
 			for i := range placed {
 				a := &placed[i]
-				a.ISR = slices.DeleteFunc(a.ISR, func(id replica.BrokerID) bool { return !image.Usable(id) || slices.Contains(away, id) })
+				isDown := func(id replica.BrokerID) bool { return !image.Usable(id) || slices.Contains(away, id) }
+				a.ISR = slices.DeleteFunc(a.ISR, isDown)
 				if len(a.ISR) == 0 {
 					return nil, &controller.BusyError{Topic: name}
 				}
 				if !slices.Contains(a.ISR, a.Leader) {
-					a.Leader = a.Replicas[slices.IndexFunc(a.Replicas, func(id replica.BrokerID) bool { return slices.Contains(a.ISR, id) })]
+					inISR := func(id replica.BrokerID) bool { return slices.Contains(a.ISR, id) }
+					a.Leader = a.Replicas[slices.IndexFunc(a.Replicas, inISR)]
 				}
 			}
 			records, err := buildRecords(image, placed)
@@ -185,7 +187,8 @@ func (c *Controller) createPartitions(
 	}
 	for _, b := range brokers {
 		c.createReplicas(b, name, parts[b], version, func(err error) {
-			if _, unreachable := errors.AsType[*controller.UnreachableError](err); unreachable && inSyncWithout(placed, append(away, b)) {
+			_, unreachable := errors.AsType[*controller.UnreachableError](err)
+			if unreachable && inSyncWithout(placed, append(away, b)) {
 				away = append(away, b)
 			} else if err != nil && problem == nil {
 				problem = fmt.Errorf("broker %d: creating replicas of %q: %w", b, name, err)
@@ -212,12 +215,9 @@ func (c *Controller) createPartitions(
 
 // inSyncWithout reports whether every partition's ISR would still be non-empty after removing the given brokers.
 func inSyncWithout(placed []replica.Assignment, away []replica.BrokerID) bool {
-	return !slices.ContainsFunc(placed, func(a replica.Assignment) bool {
-		return !slices.ContainsFunc(a.ISR, func(id replica.BrokerID) bool { return !slices.Contains(away, id) })
-	})
+	return !slices.ContainsFunc(placed, func(a replica.Assignment) bool { return len(without(a.ISR, away)) == 0 })
 }
 
-// createReplicas creates a topic's replicas on broker b.
 func (c *Controller) createReplicas(b replica.BrokerID, name string, parts []int, version int64, done func(error)) {
 	if b == c.cfg.ID {
 		c.createLocalReplicas(name, parts, version, done)
@@ -226,12 +226,10 @@ func (c *Controller) createReplicas(b replica.BrokerID, name string, parts []int
 	c.sendRequest(b, c.cfg.RequestTimeout, func(id uint64) controller.Message {
 		return controller.CreateReplicas{ID: id, Topic: name, Partitions: parts, Version: version}
 	}, func(reply controller.Message, failed string) {
-		r, ok := reply.(controller.ReplicasCreated)
-		switch {
-		case !ok:
-			done(&controller.UnreachableError{Broker: b, Why: failed})
-		default:
+		if r, ok := reply.(controller.ReplicasCreated); ok {
 			done(r.Failure(name))
+		} else {
+			done(&controller.UnreachableError{Broker: b, Why: failed})
 		}
 	})
 }
