@@ -47,7 +47,7 @@ def prepare(language: str) -> tuple[list[str | pathlib.Path], dict[str, str]]:
     if language == "python":
         if not PYTHON.exists():
             run("python3", "-m", "venv", BUILD / "python")
-        run(PYTHON, "-m", "pip", "install", "--quiet", "confluent-kafka==2.16.2")
+        run(PYTHON, "-m", "pip", "install", "--quiet", "confluent-kafka==2.17.0")
         return [PYTHON, HERE / "flights.py"], {}
     if language == "node":
         modules = BUILD / "node" / "node_modules"
