@@ -481,11 +481,9 @@ func (l *Log) loadSnapshot(offset int64) (producerTable, error) {
 		flags := be.Uint16(entries[42:])
 		table.add(producerEntry{
 			base: int64(be.Uint64(entries[8:])), last: int64(be.Uint64(entries[16:])), millis: int64(be.Uint64(entries[24:])),
-			ProducerBatch: ProducerBatch{
-				ID:    int64(be.Uint64(entries)),
-				First: int32(be.Uint32(entries[32:])), Last: int32(be.Uint32(entries[36:])), Epoch: int16(be.Uint16(entries[40:])),
-				Transactional: flags&1 != 0, Marker: flags&2 != 0,
-			},
+			ID:    int64(be.Uint64(entries)),
+			First: int32(be.Uint32(entries[32:])), Last: int32(be.Uint32(entries[36:])), Epoch: int16(be.Uint16(entries[40:])),
+			Transactional: flags&1 != 0, Marker: flags&2 != 0,
 		})
 	}
 	return table, nil

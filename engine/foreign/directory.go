@@ -164,7 +164,7 @@ func (d *Directory) addTopic(name, path, partitioner string, logs map[int]*log) 
 	if err := topic.CheckName("topic", name); err != nil {
 		return &LayoutError{Path: path, Reason: err.Error()}
 	}
-	t := &foreignTopic{Topic: stream.Topic{Name: name, Partitions: len(logs), Replication: 1, Partitioner: partitioner}, logs: make([]partitionLog, len(logs))}
+	t := &foreignTopic{Name: name, Partitions: len(logs), Replication: 1, Partitioner: partitioner, logs: make([]partitionLog, len(logs))}
 	// Register the topic first, so that Directory.Close can close its log files if the validation below fails.
 	d.topics[name] = t
 	for id, l := range logs {

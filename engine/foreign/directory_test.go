@@ -249,7 +249,7 @@ func TestDirectoryHintsAndSymlinks(t *testing.T) {
 // createPaths returns a directory of empty files. A path that ends in a slash is a directory.
 func createPaths(t *testing.T, paths string) string {
 	dir := t.TempDir()
-	for _, path := range strings.Fields(paths) {
+	for path := range strings.FieldsSeq(paths) {
 		parent, file := filepath.Split(path)
 		require.NoError(t, os.MkdirAll(filepath.Join(dir, parent), 0o700))
 		if file != "" {

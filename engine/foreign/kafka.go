@@ -62,7 +62,7 @@ func (d *Directory) openKafka() error {
 		if topic.Reserved(t.Name) {
 			continue
 		}
-		ft := &foreignTopic{Topic: stream.Topic{Name: t.Name, Partitions: len(t.Partitions), Replication: 1, Partitioner: topic.Murmur2.Name(), Settings: t.Settings}}
+		ft := &foreignTopic{Name: t.Name, Partitions: len(t.Partitions), Replication: 1, Partitioner: topic.Murmur2.Name(), Settings: t.Settings}
 		// Register the topic first, so that Directory.Close can close its log files if a later step fails.
 		d.topics[t.Name] = ft
 		if err, ok := errors.AsType[*kafkadir.LayoutError](dir.CheckTopic(t)); ok {

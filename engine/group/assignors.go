@@ -220,8 +220,8 @@ func (s *stickyState) balanceOnce() bool {
 	givers := slices.SortedStableFunc(slices.Values(order), func(a, b int) int { return byLoad(b, a) })
 	for _, from := range givers {
 		seen := map[string]bool{}
-		for i := len(s.held[from]) - 1; i >= 0; i-- {
-			topic := s.held[from][i].Topic
+		for i, v := range slices.Backward(s.held[from]) {
+			topic := v.Topic
 			if seen[topic] {
 				continue
 			}

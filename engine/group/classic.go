@@ -245,7 +245,7 @@ func (g *Classic) byInstance(instance string) *classicMember {
 }
 
 func (g *Classic) addMember(now time.Time, id string, q ClassicJoin) {
-	m := &classicMember{ClassicMember: ClassicMember{ID: id, Instance: q.Instance}}
+	m := &classicMember{ID: id, Instance: q.Instance}
 	g.joined++
 	m.order = g.joined
 	g.members[id] = m

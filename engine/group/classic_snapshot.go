@@ -98,9 +98,7 @@ func RestoreClassic(data []byte, delay time.Duration, now time.Time) (*Classic, 
 		g.joined++
 		session := time.Duration(m.Session) * time.Millisecond
 		g.members[m.ID] = &classicMember{
-			ClassicMember: ClassicMember{
-				ID: m.ID, Instance: m.Instance, ClientID: m.ClientID, ClientHost: m.ClientHost, Assignment: m.Assignment,
-			},
+			ID: m.ID, Instance: m.Instance, ClientID: m.ClientID, ClientHost: m.ClientHost, Assignment: m.Assignment,
 			session: session, rebalance: cmp.Or(time.Duration(m.Rebalance)*time.Millisecond, session),
 			protocols: m.Protocols,
 			expires:   now.Add(session), order: g.joined,

@@ -241,11 +241,9 @@ func NewClassicOf(c *Consumer, delay time.Duration, now time.Time) *Classic {
 		g.generation = max(g.generation, from.epoch)
 		g.joined++
 		g.members[id] = &classicMember{
-			ClassicMember: ClassicMember{
-				ID: id, Instance: from.instance, ClientID: from.client, ClientHost: from.host,
-				Assignment: formatAssignment(slices.Concat(from.assigned, from.revoking)),
-			},
-			session: from.classic.session, rebalance: from.rebalanceTimeout, protocols: from.classic.protocols,
+			ID: id, Instance: from.instance, ClientID: from.client, ClientHost: from.host,
+			Assignment: formatAssignment(slices.Concat(from.assigned, from.revoking)),
+			session:    from.classic.session, rebalance: from.rebalanceTimeout, protocols: from.classic.protocols,
 			expires: now.Add(from.classic.session), order: g.joined,
 		}
 	}

@@ -81,7 +81,7 @@ func (g *Share) Heartbeat(now time.Time, topics Topics, opt ConsumerOptions, q S
 	}
 	fresh := m == nil
 	if fresh {
-		m = &shareMember{ShareMember: ShareMember{ID: q.Member}}
+		m = &shareMember{ID: q.Member}
 		g.members[q.Member] = m
 	}
 	m.Rack, m.ClientID, m.ClientHost, m.expires = q.Rack, q.ClientID, q.Host, now.Add(g.opt.Session)

@@ -103,7 +103,7 @@ type fetchResult struct {
 }
 
 func (t *transport) requestFetch(ctx context.Context, q stream.Fetch) (fetchResult, error) {
-	out := fetchResult{Fetched: stream.Fetched{NextOffset: q.Offset, LeaderEpoch: -1}}
+	out := fetchResult{NextOffset: q.Offset, LeaderEpoch: -1}
 	l, err := t.findLeader(ctx, q.Partition)
 	if err != nil {
 		return out, err
@@ -156,7 +156,7 @@ func (t *transport) requestFetch(ctx context.Context, q stream.Fetch) (fetchResu
 		out.LeaderEpoch = rp.CurrentLeaderEpoch
 	}
 	if err := t.checkTruncation(ctx, q, l, out.Fetched); err != nil {
-		return fetchResult{Fetched: stream.Fetched{NextOffset: q.Offset}}, err
+		return fetchResult{NextOffset: q.Offset}, err
 	}
 	return out, nil
 }

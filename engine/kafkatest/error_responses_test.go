@@ -12,8 +12,8 @@ import (
 func populate(v reflect.Value) {
 	switch {
 	case v.Kind() == reflect.Struct:
-		for i := range v.NumField() {
-			populate(v.Field(i))
+		for _, field := range v.Fields() {
+			populate(field)
 		}
 	case v.Kind() == reflect.Slice && v.CanSet():
 		v.Set(reflect.MakeSlice(v.Type(), 1, 1))

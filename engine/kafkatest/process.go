@@ -167,7 +167,7 @@ func (p *Process) isBusy() bool { return p.doomed.Load() || p.calls.inFlight() }
 // The effects of Call and Do run one at a time, so they need no lock, and must not use Call or Do themselves.
 func (p *Process) Call(ctx context.Context, name, detail string, effect func()) error {
 	text := strings.TrimSpace("calls " + name + " " + detail)
-	c := &call{p: p, step: step{series: series{name, callSeries}, faults: callFaults, text: text}}
+	c := &call{p: p, series: series{name, callSeries}, faults: callFaults, text: text}
 	return c.execute(ctx, effect)
 }
 

@@ -24,36 +24,32 @@ type callTiming struct {
 }
 
 var realTiming = timing{
-	callTiming: callTiming{
-		latency:     time.Millisecond,
-		signal:      50 * time.Millisecond,
-		timeout:     3 * time.Second,
-		maxDeadline: 10 * time.Second,
-	},
-	interval: 100 * time.Millisecond,
-	hold:     400 * time.Millisecond,
-	outage:   5 * time.Second,
-	settle:   time.Second,
-	recovery: 3 * time.Second,
-	patience: 10 * time.Second,
-	maxPause: 50 * time.Millisecond,
+	latency:     time.Millisecond,
+	signal:      50 * time.Millisecond,
+	timeout:     3 * time.Second,
+	maxDeadline: 10 * time.Second,
+	interval:    100 * time.Millisecond,
+	hold:        400 * time.Millisecond,
+	outage:      5 * time.Second,
+	settle:      time.Second,
+	recovery:    3 * time.Second,
+	patience:    10 * time.Second,
+	maxPause:    50 * time.Millisecond,
 }
 
 var virtualTiming = timing{
-	callTiming: callTiming{
-		latency:     time.Millisecond,
-		refusal:     100 * time.Millisecond,
-		signal:      time.Millisecond,
-		timeout:     90 * time.Second,
-		maxDeadline: 10 * time.Minute,
-	},
-	interval: time.Second,
-	hold:     15 * time.Second,
-	outage:   5 * time.Minute,
-	settle:   15 * time.Second,
-	recovery: time.Minute,
-	patience: 10 * time.Minute,
-	maxPause: time.Minute,
+	latency:     time.Millisecond,
+	refusal:     100 * time.Millisecond,
+	signal:      time.Millisecond,
+	timeout:     90 * time.Second,
+	maxDeadline: 10 * time.Minute,
+	interval:    time.Second,
+	hold:        15 * time.Second,
+	outage:      5 * time.Minute,
+	settle:      15 * time.Second,
+	recovery:    time.Minute,
+	patience:    10 * time.Minute,
+	maxPause:    time.Minute,
 }
 
 const minPause = 5 * time.Millisecond

@@ -98,17 +98,18 @@ func replicasText(p cluster.Partition, rows []ReplicaRow, hw int64) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "replicas of %s\n", p)
 	for _, r := range rows {
-		line := fmt.Sprintf("broker %d  %-*s", r.Broker, width, r.role())
+		var line strings.Builder
+		fmt.Fprintf(&line, "broker %d  %-*s", r.Broker, width, r.role())
 		for i, v := range r.Values {
-			line += fmt.Sprintf("  %d:%s", i, label.Visible(v))
+			fmt.Fprintf(&line, "  %d:%s", i, label.Visible(v))
 			if r.epoch(i) != 0 {
-				line += fmt.Sprintf(" (epoch %d)", r.epoch(i))
+				fmt.Fprintf(&line, " (epoch %d)", r.epoch(i))
 			}
 		}
 		if offset, diverged := findDivergence(r, rows); diverged {
-			line += fmt.Sprint("  diverged at ", offset)
+			fmt.Fprint(&line, "  diverged at ", offset)
 		}
-		b.WriteString(strings.TrimRight(line, " ") + "\n")
+		b.WriteString(strings.TrimRight(line.String(), " ") + "\n")
 	}
 
 	if hw < 0 {

@@ -11,7 +11,7 @@ import (
 )
 
 func TestHighWatermarkSkipsDivergedReplica(t *testing.T) {
-	leader := ReplicaRow{ReplicaStatus: cluster.ReplicaStatus{Leader: true}, Values: []string{"a", "b", "c"}, Epochs: []int32{0, 1, 1}}
+	leader := ReplicaRow{Leader: true, Values: []string{"a", "b", "c"}, Epochs: []int32{0, 1, 1}}
 	for _, tc := range []struct {
 		name, values                  string
 		epochs                        []int32

@@ -17,8 +17,8 @@ import (
 
 func rule(kind metadata.ResourceKind, name string, prefix bool, principal, host string, op metadata.Operation, deny bool) metadata.Rule {
 	return metadata.Rule{
-		Resource: metadata.Resource{Kind: kind, Name: name, Prefix: prefix},
-		Grant:    metadata.Grant{Principal: principal, Host: host, Operation: op, Deny: deny},
+		Kind: kind, Name: name, Prefix: prefix,
+		Principal: principal, Host: host, Operation: op, Deny: deny,
 	}
 }
 

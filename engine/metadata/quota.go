@@ -8,6 +8,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // Quota names, as in Kafka. Each broker enforces them separately.
@@ -36,7 +37,7 @@ type QuotaEntity struct {
 
 // String returns a unique key for the entity.
 func (e QuotaEntity) String() string {
-	text := ""
+	var text strings.Builder
 	for _, part := range []struct {
 		kind string
 		name *string
@@ -44,12 +45,12 @@ func (e QuotaEntity) String() string {
 		switch {
 		case part.name == nil:
 		case *part.name == "":
-			text += "/" + part.kind
+			text.WriteString("/" + part.kind)
 		default:
-			text += "/" + part.kind + "=" + strconv.Quote(*part.name)
+			text.WriteString("/" + part.kind + "=" + strconv.Quote(*part.name))
 		}
 	}
-	return text
+	return text.String()
 }
 
 // QuotaRecord sets the limits of an entity; without limits it removes them.

@@ -16,7 +16,7 @@ import (
 
 // decode is the codec of an Avro schema.
 func (t *avroType) decode(in payload) ([]byte, error) {
-	r := avroReader{output: output{stored: len(in.data)}, data: in.data}
+	r := avroReader{stored: len(in.data), data: in.data}
 	if t.kind == "bytes" && t.logical == "" && in.framed { // Confluent's serializers write these without a length
 		err := r.writeBytes(in.data)
 		return r.json, err

@@ -27,7 +27,7 @@ type protoReader struct {
 type protoFit struct{ known, unknown bool }
 
 func (t *protoTypes) decode(m protoreflect.MessageDescriptor, data []byte) ([]byte, protoFit, error) {
-	r := protoReader{output: output{stored: len(data)}, types: t}
+	r := protoReader{stored: len(data), types: t}
 	if err := cmp.Or(r.message(m, data, 0), r.check(0)); err != nil {
 		return nil, r.fit, fmt.Errorf("message %s: %w", m.FullName(), err)
 	}

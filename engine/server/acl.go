@@ -156,8 +156,8 @@ func fromWireRules(all []wire.Rule) []metadata.Rule {
 	var out []metadata.Rule
 	for _, w := range all {
 		r := metadata.Rule{
-			Resource: metadata.Resource{Kind: metadata.ResourceKind(w.Kind), Name: w.Name, Prefix: w.Prefix},
-			Grant:    metadata.Grant{Principal: principalPrefix + w.User, Host: cmp.Or(w.Host, "*"), Operation: metadata.Operation(w.Operation), Deny: w.Deny},
+			Kind: metadata.ResourceKind(w.Kind), Name: w.Name, Prefix: w.Prefix,
+			Principal: principalPrefix + w.User, Host: cmp.Or(w.Host, "*"), Operation: metadata.Operation(w.Operation), Deny: w.Deny,
 		}
 		if r.Kind == metadata.ClusterResource && r.Name == "" {
 			r.Name = metadata.ClusterName

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"reflect"
 	"strings"
 	"time"
@@ -506,10 +507,7 @@ func setPassword(s *session, q wire.SetPassword, reply func(any, error)) {
 func (b *Server) Storage() wire.BrokerStorage {
 	r := wire.BrokerStorage{Broker: wire.BrokerID(b.cfg.ID), Replicas: []wire.StoredReplica{}}
 	r.DiskBytes, r.FreeBytes = b.kafka.Volume()
-	sizes := map[service.Partition]int64{}
-	for p, size := range b.service.Sizes() {
-		sizes[p] = size
-	}
+	sizes := maps.Collect(b.service.Sizes())
 	for p, st := range b.service.Replicas() {
 		r.Replicas = append(r.Replicas, wire.StoredReplica{
 			Topic: p.Topic, Partition: p.ID, Bytes: sizes[p], LogStartOffset: st.LogStartOffset, HighWatermark: st.HighWatermark,

@@ -258,7 +258,7 @@ func TestUncleanElectionRewindsShareGroups(t *testing.T) {
 		}))
 		require.Len(t, acquire(3), 10)
 		require.NoError(t, b.awaitErr("an acknowledgement", func(done func(error)) {
-			ack := share.Ack{Range: share.Range{First: first, Last: 9}, Outcomes: []share.Outcome{share.Accept}}
+			ack := share.Ack{First: first, Last: 9, Outcomes: []share.Outcome{share.Accept}}
 			b.all[3].Acknowledge("workers", "m", flights, []share.Ack{ack}, done)
 		}))
 		b.loseLeader()

@@ -33,7 +33,7 @@ type member struct {
 }
 
 func newMember(w *world, n int) *member {
-	m := &member{Member: simclient.Member{Network: clientNetwork{w, 20 + n}, Group: groupName}, w: w, n: n, positions: map[topic.Partition]int64{}}
+	m := &member{Network: clientNetwork{w, 20 + n}, Group: groupName, w: w, n: n, positions: map[topic.Partition]int64{}}
 	w.runEvery(400*time.Millisecond, m.tick)
 	return m
 }

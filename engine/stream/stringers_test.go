@@ -3,7 +3,6 @@ package stream_test
 import (
 	"fmt"
 
-	"logbook/engine/record"
 	"logbook/engine/stream"
 )
 
@@ -22,7 +21,7 @@ func ExampleGroup_String() {
 
 func ExampleDelivered_String() {
 	fmt.Println(stream.Appended{Topic: "orders", Partition: 1, Offset: 7})
-	fmt.Println(stream.Delivered{Topic: "orders", Partition: 1, Record: record.Record{Offset: 7, Value: []byte("paid")}})
+	fmt.Println(stream.Delivered{Topic: "orders", Partition: 1, Offset: 7, Value: []byte("paid")})
 	// Output:
 	// orders/1 offset=7
 	// orders/1 offset=7 key=null value="paid"

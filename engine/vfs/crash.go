@@ -280,9 +280,7 @@ func (m *Mem) buildCrash(dims []dimension, pick []int) Crash {
 		nd := &memDir{current: map[string]*inode{}, durable: map[string]*inode{}}
 		c.dirs[path] = nd
 		kept := make(map[string]*inode, len(d.durable))
-		for name, node := range d.durable {
-			kept[name] = node
-		}
+		maps.Copy(kept, d.durable)
 		for _, op := range names[path] {
 			op.apply(kept)
 		}

@@ -41,7 +41,7 @@ func withAuthentication(
 
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		host, _, _ := net.SplitHostPort(r.RemoteAddr)
-		c := caller{Caller: access.Caller{User: access.Anonymous, Host: host}, remote: r.RemoteAddr}
+		c := caller{User: access.Anonymous, Host: host, remote: r.RemoteAddr}
 
 		switch {
 		case r.URL.Path == "/api/health" || r.URL.Path == "/api/ready":

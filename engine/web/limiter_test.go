@@ -17,7 +17,7 @@ func TestScanConcurrencyLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := &api{scans: newLimiter(maxScans, "searches")}
 		search := func(ctx context.Context) error {
-			s := &scan{Scan: query.Scan{Matcher: query.NewMatcher(query.Query{})}}
+			s := &scan{Matcher: query.NewMatcher(query.Query{})}
 			_, err := a.fillPage(ctx, s, 1, false)
 			return err
 		}

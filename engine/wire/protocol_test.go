@@ -54,7 +54,7 @@ func renderProtocol() string {
 		}
 		fmt.Fprintf(&b, "\nReply:\n\n%s", structs.table(reflect.TypeOf(m.Reply)))
 	}
-	fmt.Fprintf(&b, "\n## Errors\n\nA reply of type `error`:\n\n%s", structs.table(reflect.TypeOf(wire.Error{})))
+	fmt.Fprintf(&b, "\n## Errors\n\nA reply of type `error`:\n\n%s", structs.table(reflect.TypeFor[wire.Error]()))
 	b.WriteString("\n## Parts\n")
 	for i := 0; i < len(structs.order); i++ { // the list grows as nested types are discovered
 		s := structs.order[i]
@@ -77,8 +77,8 @@ func (s *structSet) table(t reflect.Type) string {
 	}
 	var b strings.Builder
 	b.WriteString("| field | type | |\n| --- | --- | --- |\n")
-	for i := range t.NumField() {
-		f := t.Field(i)
+	for f := range t.Fields() {
+		f := f
 		name, rest, _ := strings.Cut(f.Tag.Get("json"), ",")
 		if name == "-" {
 			continue

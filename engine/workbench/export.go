@@ -31,11 +31,12 @@ type ExportResult struct {
 
 // String returns a summary, followed by a line for each note.
 func (r ExportResult) String() string {
-	summary := "exported " + figure.Count(r.Records, "record") + " to " + filepath.Base(r.Path)
+	var summary strings.Builder
+	summary.WriteString("exported " + figure.Count(r.Records, "record") + " to " + filepath.Base(r.Path))
 	for _, note := range r.Notes {
-		summary += "\nnote: " + figure.EscapeControls(note)
+		summary.WriteString("\nnote: " + figure.EscapeControls(note))
 	}
-	return summary
+	return summary.String()
 }
 
 // Export writes the records that a query selects to a file, in the order of Records. A name that ends in .csv selects

@@ -56,9 +56,9 @@ func Read(name string) (*Notebook, error) {
 	}
 
 	// Valid JSON has no line that starts like this.
-	if at := bytes.Index(data, []byte("\n<<<<<<<")); at >= 0 {
+	if before, _, ok := bytes.Cut(data, []byte("\n<<<<<<<")); ok {
 		return nil, fmt.Errorf("%s has a merge conflict at line %d; resolve it in a text editor",
-			name, 2+bytes.Count(data[:at], []byte("\n")))
+			name, 2+bytes.Count(before, []byte("\n")))
 	}
 
 	n, err := Parse(data)

@@ -31,13 +31,13 @@ var (
 
 // refuseOutsideCommits keeps the cells that would commit to a log outside the test from running.
 func (k *kernel) refuseOutsideCommits(steps []*step) {
-	var earlier string
+	var earlier strings.Builder
 	for _, s := range steps {
 		code := s.runningCode()
 		code += k.scriptsIn(code) + k.ownPackagesOf(s, code)
-		earlier += code
+		earlier.WriteString(code)
 
-		if commitsOutside(code, earlier) {
+		if commitsOutside(code, earlier.String()) {
 			s.commands, s.program, s.skip = nil, nil, ""
 			s.fails = "it would commit a group's offsets to a broker or log that outlives the test, " +
 				"which discards the files that the cell writes; add one of these lines: " +

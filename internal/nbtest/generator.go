@@ -28,19 +28,20 @@ type generator struct {
 
 // vet checks the test, unless its cells' code has passed before with other outputs.
 func (g *generator) vet() (cells []int, err error) {
-	key := "vet\n" + ImportBlock(g.shared.imports)
+	var key strings.Builder
+	key.WriteString("vet\n" + ImportBlock(g.shared.imports))
 	for _, s := range g.steps {
 		if g.shared.cells[s.number] {
-			key += s.program.code(g.notebook)
+			key.WriteString(s.program.code(g.notebook))
 		}
 	}
-	if g.module.accepted[key] {
+	if g.module.accepted[key.String()] {
 		return nil, nil
 	}
 
 	files := map[string][]byte{testFile: g.files[testFile], runnerFile: g.files[runnerFile]}
 	cells, err = g.module.vet(files)
-	g.module.accepted[key] = err == nil
+	g.module.accepted[key.String()] = err == nil
 	return cells, err
 }
 

@@ -49,17 +49,17 @@ func (n *notebook) describeStatements() string {
 		}
 
 		for i, s := range x.Main.Body.List {
-			key := ""
+			var key strings.Builder
 			for _, input := range WithInputs(x.Main.Body.List[:i+1]) {
-				key += Tokens(x.Text(input))
+				key.WriteString(Tokens(x.Text(input)))
 			}
 			checks := GradedChecks(s)
 			for _, check := range checks { // a new function under an old name is a new check
-				key += meanings[types.ExprString(check)]
+				key.WriteString(meanings[types.ExprString(check)])
 			}
 
 			fmt.Fprintf(&b, "{cell: %d, first: %d, last: %d, key: \"%.8x\", code: %q, grades: %t},\n",
-				c.number, x.Line(s.Pos()), x.Line(s.End()-1), sha256.Sum256([]byte(key)),
+				c.number, x.Line(s.Pos()), x.Line(s.End()-1), sha256.Sum256([]byte(key.String())),
 				Shorten(x.Text(s)), checks != nil)
 		}
 	}

@@ -21,7 +21,7 @@ func nextJob(t testing.TB, verdict kgo.AckStatus) string {
 	defer admin.Close()
 	lab.Must(admin.Request(ctx, &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
 		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: "workers",
-		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "share.auto.offset.reset", Value: kmsg.StringPtr("earliest")}},
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "share.auto.offset.reset", Value: new("earliest")}},
 	}}}))
 
 	first := connect(c.Addrs(), kgo.ShareGroup("workers"), kgo.ConsumeTopics("flights"))

@@ -26,7 +26,7 @@ func forwardPass(steps []string, fails failsFunc) []string {
 
 // backwardPass overwrites steps, which the exercise allows.
 func backwardPass(steps []string, fails failsFunc) []string {
-	for i := len(steps) - 1; i >= 0; i-- {
+	for i := range slices.Backward(steps) {
 		if fails(withoutStep(steps, i)) {
 			steps = slices.Delete(steps, i, i+1)
 		}

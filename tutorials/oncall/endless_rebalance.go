@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -348,13 +349,13 @@ func (r *invoiceRun) judge(in *Incident, invoicer invoicerService, busyPartition
 	for _, i := range r.instances {
 		i.os.Terminate()
 	}
-	excuse := ""
+	var excuse strings.Builder
 	for _, i := range r.instances {
 		i.stop()
-		excuse += i.excuse()
+		excuse.WriteString(i.excuse())
 	}
 	if missing := r.unrendered(); len(missing) > 0 {
-		in.failf(missing[0], "job %s was never rendered%s", missing[0], excuse)
+		in.failf(missing[0], "job %s was never rendered%s", missing[0], excuse.String())
 	}
 	in.requireCommitted("invoicer", "jobs", r.jobs)
 }

@@ -77,11 +77,12 @@ func (h logHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
 }
 
 func (h logHandler) Handle(_ context.Context, r slog.Record) error {
-	line := fmt.Sprintf("%-10s %-5s %s%s", h.source, r.Level, r.Message, h.attrs)
+	var line strings.Builder
+	fmt.Fprintf(&line, "%-10s %-5s %s%s", h.source, r.Level, r.Message, h.attrs)
 	for a := range r.Attrs {
-		line += " " + a.String()
+		line.WriteString(" " + a.String())
 	}
-	h.logs.add(line)
+	h.logs.add(line.String())
 	return nil
 }
 

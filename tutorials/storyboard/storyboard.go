@@ -72,14 +72,15 @@ func (s *Story) text() string {
 			width = max(width, len(r.role()))
 		}
 		for _, r := range p.replicas {
-			line := fmt.Sprintf("   broker %d  %-*s  HW %d", r.ID, width, r.role(), r.HW)
+			var line strings.Builder
+			fmt.Fprintf(&line, "   broker %d  %-*s  HW %d", r.ID, width, r.role(), r.HW)
 			for offset, record := range r.Log {
-				line += fmt.Sprintf("  %d:%s", offset, record.Value)
+				fmt.Fprintf(&line, "  %d:%s", offset, record.Value)
 				if record.Epoch != nil {
-					line += fmt.Sprintf("(e%d)", *record.Epoch)
+					fmt.Fprintf(&line, "(e%d)", *record.Epoch)
 				}
 			}
-			lines = append(lines, line)
+			lines = append(lines, line.String())
 		}
 	}
 	return strings.Join(lines, "\n")

@@ -119,15 +119,16 @@ func (e *exercise) source(own []*cells.Declaration) ([]byte, error) {
 		return nil, fmt.Errorf("to compile in place of the stub, the solution needs exactly these imports: %q", extra)
 	}
 
-	header := fmt.Sprintf("// Package exercise has your answer to %q in %s.\n"+
+	var header strings.Builder
+	header.WriteString(fmt.Sprintf("// Package exercise has your answer to %q in %s.\n"+
 		"// Replace the panic with your code, and run this in the project directory:\n//\n//\tgo test -v %s\n",
-		e.stub.heading, e.file, dir)
+		e.stub.heading, e.file, dir))
 	for _, i := range cells.Imports(e.solution.syntax.File) {
 		if strings.HasPrefix(i.Path, nbtest.ModulePath()+"/") {
-			header += fmt.Sprintf("//\n// To use package %s, import %s.\n", i.Identifier(), i)
+			fmt.Fprintf(&header, "//\n// To use package %s, import %s.\n", i.Identifier(), i)
 		}
 	}
-	return format.Source([]byte(header + "package exercise\n\n" + nbtest.ImportBlock(imports) + code))
+	return format.Source([]byte(header.String() + "package exercise\n\n" + nbtest.ImportBlock(imports) + code))
 }
 
 // invitation returns the sentence with which the lesson names the exercise's file and its command.

@@ -118,7 +118,7 @@ func unweave(n *ipynb.Notebook, old *lesson) string {
 		parts = append(parts, fence+"go\n"+text+"\n"+fence)
 		got := textOf(c.Outputs)
 		want, known := wants[text]
-		isTest := (codeCell{block: block{text: text}}).isTest() // test cells have no expected output
+		isTest := (codeCell{text: text}).isTest() // test cells have no expected output
 		if !isTest && (!known || !matches(want, got) && got != "") {
 			want = got
 		}

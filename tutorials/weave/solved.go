@@ -42,7 +42,7 @@ func (l *lesson) solvedCells() ([]solvedCell, error) {
 }
 
 func parseSolved(d directive, cells []codeCell, names []string) (solvedCell, error) {
-	s := solvedCell{change: change{line: d.line, cells: cells, run: -1}}
+	s := solvedCell{line: d.line, cells: cells, run: -1}
 	if strings.TrimSpace(d.args) != "" {
 		return s, errors.New("the directive solved takes no arguments")
 	}

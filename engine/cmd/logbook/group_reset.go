@@ -141,7 +141,7 @@ func (r *resetCmd) plan(ctx context.Context, c logClient, group string, wanted [
 	out, nearest := make([]resetJSON, len(partitions)), make([]string, len(partitions))
 	if err := schedule.Each(len(partitions), maxConcurrentRequests, func(i int) (err error) {
 		p := partitions[i]
-		x := resetJSON{CommitOffset: wire.CommitOffset{Topic: p.Topic, Partition: p.Partition}, Before: -1}
+		x := resetJSON{Topic: p.Topic, Partition: p.Partition, Before: -1}
 		if offset, ok := before[p]; ok {
 			x.Before = offset
 		}

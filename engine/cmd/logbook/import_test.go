@@ -40,7 +40,7 @@ func TestImportCommand(t *testing.T) {
 	for topic, kind := range map[string]string{"events": "pystream", "clicks": "kafka-lite", "orders": "pystream-cluster"} {
 		got := a.must("", "consume", topic, "--encoding", "hex", "--format", `%t\t%p\t%o\t%k\t%s\n`)
 		var want []string
-		for _, row := range strings.Split(strings.TrimSpace(string(expected)), "\n") {
+		for row := range strings.SplitSeq(strings.TrimSpace(string(expected)), "\n") {
 			if f := strings.Split(row, "\t"); f[0] == kind {
 				want = append(want, strings.Join([]string{f[1], f[2], f[3], strings.Trim(f[5], "-"), f[6]}, "\t"))
 			}

@@ -24,11 +24,12 @@ func (o *globalFlags) printedCommand(cmd *cobra.Command, command string, args []
 		words = slices.Concat(flags, []string{"--"}, args)
 	}
 
-	line := "logbook " + command
+	var line strings.Builder
+	line.WriteString("logbook " + command)
 	for _, word := range words {
-		line += " " + shell.Quote(word)
+		line.WriteString(" " + shell.Quote(word))
 	}
-	return line
+	return line.String()
 }
 
 // connectionFlags returns the flags with which cmd chose its log and its user.

@@ -6,6 +6,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -96,7 +97,8 @@ func formatTotal(partitions []partitionJSON) string {
 
 // printSettings prints the topic's own settings as name=value, then the inherited ones with their source.
 func printSettings(w io.Writer, t wire.Topic) {
-	inherited := "inherited settings:\n"
+	var inherited strings.Builder
+	inherited.WriteString("inherited settings:\n")
 	for _, s := range topicconfig.FilterForDisplay(t.Effective) {
 		note := ""
 		if s.Note != "" {
@@ -105,10 +107,10 @@ func printSettings(w io.Writer, t wire.Topic) {
 		if s.Source == topic.SourceTopic {
 			fmt.Fprintf(w, "%s=%s%s\n", s.Name, s.Value, note)
 		} else {
-			inherited += fmt.Sprintf("  %s=%s\t%s%s\n", s.Name, s.Value, s.Source, note)
+			fmt.Fprintf(&inherited, "  %s=%s\t%s%s\n", s.Name, s.Value, s.Source, note)
 		}
 	}
-	fmt.Fprint(w, inherited)
+	fmt.Fprint(w, inherited.String())
 }
 
 // maxConcurrentRequests limits how many partitions a command queries in parallel.

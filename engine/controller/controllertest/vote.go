@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 
 	"logbook/engine/replica"
 )
@@ -193,9 +194,9 @@ func (p *quorumModel) tracef(format string, args ...any) {
 
 // recentTrace returns the most recent events, for error messages.
 func (p *quorumModel) recentTrace() string {
-	out := ""
+	var out strings.Builder
 	for _, line := range p.trace[max(0, len(p.trace)-6):] {
-		out += line + "\n"
+		out.WriteString(line + "\n")
 	}
-	return out
+	return out.String()
 }

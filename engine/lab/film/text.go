@@ -16,11 +16,12 @@ func filmText(f sim.Film) string {
 		events = append(events, animation.Event{At: float64(e.At) / 1000, Text: e.Text})
 	}
 
-	text := formatEvents(f.Title, events)
+	var text strings.Builder
+	text.WriteString(formatEvents(f.Title, events))
 	for partition, name := range f.Partitions {
-		text += formatReplicas(name+" at the end", finalReplicas(f, partition))
+		text.WriteString(formatReplicas(name+" at the end", finalReplicas(f, partition)))
 	}
-	return text
+	return text.String()
 }
 
 // finalReplicas applies a run's changes to the replicas of a partition, as the player does.
@@ -54,15 +55,17 @@ func finalReplicas(f sim.Film, partition int) []animation.Broker {
 }
 
 func formatEvents(title string, events []animation.Event) string {
-	text := title
+	var text strings.Builder
+	text.WriteString(title)
 	for _, e := range events {
-		text += fmt.Sprintf("\n%7.3f s  %s", e.At/1000, e.Text)
+		fmt.Fprintf(&text, "\n%7.3f s  %s", e.At/1000, e.Text)
 	}
-	return text
+	return text.String()
 }
 
 func formatReplicas(heading string, brokers []animation.Broker) string {
-	text := "\n" + heading + ":"
+	var text strings.Builder
+	text.WriteString("\n" + heading + ":")
 	for i, b := range brokers {
 		if !b.Replica {
 			continue
@@ -76,10 +79,10 @@ func formatReplicas(heading string, brokers []animation.Broker) string {
 				fmt.Sprint("high watermark ", b.HighWatermark),
 			}
 		}
-		text += fmt.Sprintf("\n  broker %d  %s", i+1, strings.Join(slices.Concat(state, b.Faults), ", "))
+		fmt.Fprintf(&text, "\n  broker %d  %s", i+1, strings.Join(slices.Concat(state, b.Faults), ", "))
 		for _, r := range b.Log {
-			text += fmt.Sprintf("  %s (epoch %d)", r.Value, r.Epoch)
+			fmt.Fprintf(&text, "  %s (epoch %d)", r.Value, r.Epoch)
 		}
 	}
-	return text
+	return text.String()
 }

@@ -84,11 +84,12 @@ func (f Flame) Show() { lab.ShowSVG(f.SVG(), f.Text()) }
 // Text lists the twelve functions with the most cumulative CPU time, and then the calls that the
 // flame graph draws, each below its caller.
 func (f Flame) Text() string {
-	text := f.topFunctions() + "\n\ncalls:"
+	var text strings.Builder
+	text.WriteString(f.topFunctions() + "\n\ncalls:")
 	for _, box := range f.layOut() {
-		text += fmt.Sprintf("\n%6.2f %%  %*s%s", 100*box.width/flameWidth, box.row, "", box.name)
+		fmt.Fprintf(&text, "\n%6.2f %%  %*s%s", 100*box.width/flameWidth, box.row, "", box.name)
 	}
-	return text
+	return text.String()
 }
 
 // topFunctions lists the twelve functions with the most cumulative CPU time.

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"logbook/engine/cluster"
 	"logbook/engine/lab"
 	"logbook/engine/replica"
 	"logbook/engine/service"
@@ -22,8 +21,8 @@ func (s *Stage) Show(p service.Partition) {
 			continue
 		}
 		row := lab.ReplicaRow{
-			ReplicaStatus: cluster.ReplicaStatus{Broker: b.id, Leader: b.id == st.Leader, InSync: slices.Contains(st.ISR, b.id), Known: b.up},
-			Label:         s.describeRole(b, p),
+			Broker: b.id, Leader: b.id == st.Leader, InSync: slices.Contains(st.ISR, b.id), Known: b.up,
+			Label: s.describeRole(b, p),
 		}
 		log, _ := b.readLog(p) // ignore the error: a broker without this replica is drawn with an empty log
 		row.Values = log.values

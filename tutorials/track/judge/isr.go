@@ -17,7 +17,7 @@ type isrCluster struct {
 }
 
 func newISRCluster(open NewReplica, inSync ...int) *isrCluster {
-	c := &isrCluster{story: story{rule: ruleWatermark}}
+	c := &isrCluster{rule: ruleWatermark}
 	for id := range c.replicas {
 		c.replicas[id] = open(id, nil)
 	}

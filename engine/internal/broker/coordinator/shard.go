@@ -191,7 +191,7 @@ func (sh *shard) ensureGroup(name string) *hostedGroup {
 	h := sh.groups[name]
 	if h == nil {
 		h = &hostedGroup{
-			opQueue: opQueue{sh: sh}, membership: membershipQueue{opQueue: opQueue{sh: sh}}, name: name, machine: sh.s.cfg.NewGroup(name, nil),
+			sh: sh, membership: membershipQueue{opQueue: opQueue{sh: sh}}, name: name, machine: sh.s.cfg.NewGroup(name, nil),
 			committed: map[Partition]committedOffset{}, pending: map[int64]map[Partition]committedOffset{}, replies: map[uint64]groupReply{},
 			consumer: group.NewConsumer(sh.s.cfg.Consumers), share: group.NewShare(),
 			classic: group.NewClassic(sh.s.cfg.InitialRebalanceDelay), classicReplies: map[uint64]func(group.ClassicReply){},

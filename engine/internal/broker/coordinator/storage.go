@@ -124,7 +124,7 @@ type storedOffset struct {
 func (at committedOffset) toStored() storedOffset { return storedOffset{at.Offset, at.Note, at.topic} }
 
 func (o storedOffset) toCommitted() committedOffset {
-	return committedOffset{OffsetAndMetadata: OffsetAndMetadata{Offset: o.Offset, Note: o.OffsetMetadata}, topic: o.Topic}
+	return committedOffset{Offset: o.Offset, Note: o.OffsetMetadata, topic: o.Topic}
 }
 
 func parseOffset(value []byte) (committedOffset, error) {

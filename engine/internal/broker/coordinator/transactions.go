@@ -38,7 +38,7 @@ type txnEntry struct {
 func (sh *shard) ensureTxn(id string) *txnEntry {
 	x := sh.producers[id]
 	if x == nil {
-		x = &txnEntry{opQueue: opQueue{sh: sh}, id: id}
+		x = &txnEntry{sh: sh, id: id}
 		sh.producers[id] = x
 	}
 	return x

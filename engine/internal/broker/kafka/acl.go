@@ -202,14 +202,10 @@ func (c *conn) handleDescribeACLs(q *kmsg.DescribeACLsRequest) *kmsg.DescribeACL
 // ruleOf converts an entry of a CreateAcls request to a rule.
 func ruleOf(x kmsg.CreateACLsRequestCreation) metadata.Rule {
 	r := metadata.Rule{
-		Resource: metadata.Resource{
-			Kind: metadata.ResourceKind(strings.ToLower(x.ResourceType.String())),
-			Name: x.ResourceName, Prefix: x.ResourcePatternType == kmsg.ACLResourcePatternTypePrefixed,
-		},
-		Grant: metadata.Grant{
-			Principal: x.Principal, Host: x.Host, Operation: metadata.Operation(strings.ToLower(x.Operation.String())),
-			Deny: x.PermissionType == kmsg.ACLPermissionTypeDeny,
-		},
+		Kind: metadata.ResourceKind(strings.ToLower(x.ResourceType.String())),
+		Name: x.ResourceName, Prefix: x.ResourcePatternType == kmsg.ACLResourcePatternTypePrefixed,
+		Principal: x.Principal, Host: x.Host, Operation: metadata.Operation(strings.ToLower(x.Operation.String())),
+		Deny: x.PermissionType == kmsg.ACLPermissionTypeDeny,
 	}
 	// A Rule cannot represent an invalid pattern type or permission type. Mark the rule as invalid by clearing r.Kind, so
 	// that validation rejects it later.

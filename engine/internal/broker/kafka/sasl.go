@@ -52,7 +52,7 @@ func (c *conn) handleSASLHandshake(q *kmsg.SASLHandshakeRequest) *kmsg.SASLHands
 		}
 		c.scramLogin = login
 		return scram.StoredCredentials{
-			KeyFactors: scram.KeyFactors{Salt: string(kept.Salt), Iters: kept.Iterations}, StoredKey: kept.StoredKey, ServerKey: kept.ServerKey,
+			Salt: string(kept.Salt), Iters: kept.Iterations, StoredKey: kept.StoredKey, ServerKey: kept.ServerKey,
 		}, nil
 	})
 	if err != nil {

@@ -21,7 +21,7 @@ type shareAcks struct {
 }
 
 func ackOf(first, last int64, types []int8) share.Ack {
-	a := share.Ack{Range: share.Range{First: first, Last: last}, Outcomes: make([]share.Outcome, len(types))}
+	a := share.Ack{First: first, Last: last, Outcomes: make([]share.Outcome, len(types))}
 	for i, t := range types {
 		a.Outcomes[i] = share.Outcome(t)
 	}

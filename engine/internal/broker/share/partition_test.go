@@ -19,7 +19,7 @@ var t0 = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 func at(s int) time.Time { return t0.Add(time.Duration(s) * time.Second) }
 
 func ack(first, last int64, o ...share.Outcome) []share.Ack {
-	return []share.Ack{{Range: share.Range{First: first, Last: last}, Outcomes: o}}
+	return []share.Ack{{First: first, Last: last, Outcomes: o}}
 }
 
 // formatAcquired formats ranges as first-last, followed by #count for a redelivery.

@@ -41,7 +41,7 @@ type payload struct {
 
 // NewRecord returns a Record that has not been decoded.
 func NewRecord(p stream.Partition, r record.Record) Record {
-	return Record{Delivered: stream.Delivered{Topic: p.Topic, Partition: p.ID, Record: r}}
+	return Record{Topic: p.Topic, Partition: p.ID, Record: r}
 }
 
 // Decoded returns the record with its key and value replaced by their JSON, where the Decoder supplied it.

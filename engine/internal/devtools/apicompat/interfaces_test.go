@@ -78,8 +78,7 @@ func TestDocumentedMessages(t *testing.T) {
 			now = append(now, path+" "+strings.NewReplacer("uint8", "byte").Replace(of.Kind().String()))
 			return
 		}
-		for i := range of.NumField() {
-			f := of.Field(i)
+		for f := range of.Fields() {
 			name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
 			switch {
 			case name == "-":

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -128,9 +129,7 @@ func (c *commitChecker) pollOffsets() {
 func (c *commitChecker) checkGroup(admin *kadm.Client, group string) {
 	c.mu.Lock()
 	before := map[stream.Partition]int64{}
-	for p, offset := range c.acked[group] {
-		before[p] = offset
-	}
+	maps.Copy(before, c.acked[group])
 	c.mu.Unlock()
 	ctx, cancel := context.WithTimeout(c.ctx, 5*time.Second)
 	defer cancel()

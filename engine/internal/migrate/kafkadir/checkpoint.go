@@ -71,12 +71,13 @@ func (s *offsetCheckpoint) set(topic string, partition int, offset int64) error 
 	if offset == 0 {
 		delete(next, name)
 	}
-	text := fmt.Sprintf("0\n%d\n", len(next))
+	var text strings.Builder
+	fmt.Fprintf(&text, "0\n%d\n", len(next))
 	for _, name := range slices.Sorted(maps.Keys(next)) {
 		topicName, partition, _ := strings.CutLast(name, "-")
-		text += fmt.Sprintf("%s %s %d\n", topicName, partition, next[name])
+		fmt.Fprintf(&text, "%s %s %d\n", topicName, partition, next[name])
 	}
-	if err := vfs.WriteFileAtomic(vfs.OS, s.file, []byte(text)); err != nil {
+	if err := vfs.WriteFileAtomic(vfs.OS, s.file, []byte(text.String())); err != nil {
 		return err
 	}
 	s.offsets = next

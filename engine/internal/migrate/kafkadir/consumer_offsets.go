@@ -269,7 +269,7 @@ func (k *WriteBack) SaveCommitted(groups map[string]map[node.Partition]Commit, n
 		var changed, all []commitRecord
 		old := false
 		for p, c := range groups[name] {
-			r := commitRecord{group: name, p: p, storedOffset: storedOffset{Commit: c}}
+			r := commitRecord{group: name, p: p, Commit: c}
 			all = append(all, r)
 			s, known := g.offsets[p]
 			old = old || known && !s.deleted && now.Sub(s.Time) > commitRefreshAge
@@ -280,7 +280,7 @@ func (k *WriteBack) SaveCommitted(groups map[string]map[node.Partition]Commit, n
 		for p, s := range g.offsets {
 			// Write a tombstone for an offset that Logbook saved earlier and has since deleted.
 			if _, ok := groups[name][p]; !ok && s.byLogbook && !s.deleted {
-				changed = append(changed, commitRecord{group: name, p: p, storedOffset: storedOffset{deleted: true}})
+				changed = append(changed, commitRecord{group: name, p: p, deleted: true})
 			}
 		}
 		// Keep Kafka from expiring the group's offsets: rewrite them all with new timestamps. Also delete the group metadata

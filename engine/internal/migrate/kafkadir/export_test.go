@@ -26,7 +26,7 @@ func (d *Directory) MetadataTopics() (names []string) {
 
 // CommitRecord encodes an offset commit as Kafka would.
 func CommitRecord(group string, p node.Partition, offset int64) record.Record {
-	r := commitRecord{group: group, p: p, storedOffset: storedOffset{Commit: Commit{Offset: offset}}}.encode()
+	r := commitRecord{group: group, p: p, Offset: offset}.encode()
 	r.Headers = nil
 	return r
 }

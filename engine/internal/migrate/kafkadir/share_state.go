@@ -148,7 +148,7 @@ func applyShareRecord(r record.Record, state map[shareKey]sharePosition) error {
 		return k.err
 	}
 
-	s := sharePosition{storedOffset: storedOffset{Commit: Commit{Offset: -1}}}
+	s := sharePosition{Offset: -1}
 	if before, ok := state[key]; ok && kind == shareUpdateKey && r.Value != nil {
 		s = before
 	}

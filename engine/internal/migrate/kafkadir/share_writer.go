@@ -84,7 +84,7 @@ func (k *WriteBack) SaveShareOffsets(group string, offsets map[node.Partition]in
 	}
 
 	for key, start := range changed {
-		s := storedOffset{Commit: Commit{Offset: start, Time: at}, deleted: start < 0, byLogbook: true}
+		s := storedOffset{Offset: start, Time: at, deleted: start < 0, byLogbook: true}
 		to := coordinatorPartition(fmt.Sprintf("%s:%s:%d", group, key.topicID, key.partition), n)
 		if err := k.append(shareStateTopic, to, []record.Record{encodeShareSnapshot(key, s)}); err != nil {
 			return err

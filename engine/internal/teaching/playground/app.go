@@ -145,7 +145,7 @@ func (a *app) sampleLog(id int, leader stage.BrokerID) {
 	}
 	if look, err := a.s.stage.Service(leader).PartitionState(p); err == nil && int(look.HighWatermark) > len(a.logs[id]) {
 		for _, value := range a.s.stage.Held(leader, p)[len(a.logs[id]):look.HighWatermark] {
-			a.logs[id] = append(a.logs[id], &entry{Entry: animation.Entry{Value: value}})
+			a.logs[id] = append(a.logs[id], &entry{Value: value})
 		}
 	}
 }
@@ -154,7 +154,7 @@ func (a *app) sampleLog(id int, leader stage.BrokerID) {
 func (a *app) extendLog(records []simclient.Record) {
 	for _, r := range records {
 		if log := &a.logs[r.Partition.ID]; int(r.Offset) == len(*log) {
-			*log = append(*log, &entry{Entry: animation.Entry{Value: r.Value}})
+			*log = append(*log, &entry{Value: r.Value})
 		}
 	}
 }

@@ -36,7 +36,7 @@ type write struct {
 }
 
 func (s *Session) produce(broker int, acks string) {
-	w := &write{Write: animation.Write{Value: string(valueNames[len(s.writes)]), Acks: acks}, firstBroker: broker}
+	w := &write{Value: string(valueNames[len(s.writes)]), Acks: acks, firstBroker: broker}
 	s.send(w, broker)
 	s.writes = append(s.writes, w)
 }

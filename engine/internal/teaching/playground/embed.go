@@ -73,11 +73,12 @@ func (row staticRow) html() string {
 }
 
 func (row staticRow) text() string {
-	text := row.heading + ":"
+	var text strings.Builder
+	text.WriteString(row.heading + ":")
 	for _, r := range row.records {
-		text += "  " + strings.TrimSpace(r.value+" "+r.note)
+		text.WriteString("  " + strings.TrimSpace(r.value+" "+r.note))
 	}
-	return text
+	return text.String()
 }
 
 func replicaRows(brokers []animation.Broker) (rows []staticRow) {

@@ -102,7 +102,7 @@ func (s *Session) findStall(p stage.Partition, leader int, isr []int, required i
 }
 
 func newStall(transient bool, name, format string, args ...any) stall {
-	return stall{Stall: animation.Stall{Text: fmt.Sprintf(format, args...), Error: name}, transient: transient}
+	return stall{Text: fmt.Sprintf(format, args...), Error: name, transient: transient}
 }
 
 // findElectionStall explains why p has no leader.

@@ -75,15 +75,16 @@ var (
 
 // gradingPattern matches a call of lab.Exercise, lab.Grade, or a reader's function that calls one.
 func gradingPattern(cells []runner.NotebookFileCell) *regexp.Regexp {
-	pattern := gradeCall.String()
+	var pattern strings.Builder
+	pattern.WriteString(gradeCall.String())
 	for _, c := range cells {
 		for _, match := range function.FindAllStringSubmatch(runner.NotebookCode(c.Text()), -1) {
 			if match[1] != "main" && gradeCall.MatchString(match[0]) {
-				pattern += `|\b` + match[1] + `\(`
+				pattern.WriteString(`|\b` + match[1] + `\(`)
 			}
 		}
 	}
-	return regexp.MustCompile(pattern)
+	return regexp.MustCompile(pattern.String())
 }
 
 // cellVerdict returns Passed, Failing or "". A cell that ran before release 1.6 has its verdict
