@@ -32,6 +32,9 @@ import (
 // else is corruption, and no file is removed. So a merge needs no record of its intent, and many can
 // share one write of the checkpoint.
 //
+// In a log with offset gaps, a merged file that had lost its end would pass that check. There step 5
+// comes before step 4, so either the checkpoint has the file's size, or all replaced files remain.
+//
 // A truncation finds its segment by listing the directory, so it waits for step 4. If that step
 // fails, the log is poisoned until Open has completed it.
 //
@@ -176,14 +179,7 @@ func (c *compaction) merge(run []*segment) error {
 		w, err = c.buildMerged(run, false)
 	}
 	if err == nil {
-		err = c.commit(func() error {
-			_, err := l.replaceSegments(run, w)
-			if err == nil {
-				l.unlistedWork += segmentWork(w.size)
-				l.merging.Add(1)
-			}
-			return err
-		})
+		err = c.commit(func() error { return l.commitMerge(run, w) })
 	}
 	if err != nil {
 		w.removeFile()
@@ -197,6 +193,31 @@ func (c *compaction) merge(run []*segment) error {
 		return err
 	}
 	return c.commit(l.saveSegmentListIfDue)
+}
+
+// commitMerge takes steps 2 and 3. After it succeeds, discardMerged must follow. l.writeMu must be held.
+func (l *Log) commitMerge(run []*segment, w *rewriter) error {
+	if _, err := l.replaceSegments(run, w); err != nil {
+		return err
+	}
+	l.unlistedWork += segmentWork(w.size)
+
+	if l.compacted.Load() {
+		if err := l.saveSegmentList(); err != nil {
+			closeSegments(run)
+			return err
+		}
+	}
+	l.merging.Add(1)
+	return nil
+}
+
+func closeSegments(segments []*segment) (bases []int64) {
+	for _, s := range segments {
+		s.file.Close()
+		bases = append(bases, s.base)
+	}
+	return bases
 }
 
 // buildMerged writes the batches of a run to a temporary file. If joinFirst is false, it copies the
@@ -242,12 +263,7 @@ func (w *rewriter) copySegment(s *segment, joinFillers bool) error {
 // first. It does not block appends. The caller must have added to l.merging.
 func (l *Log) discardMerged(run []*segment) error {
 	defer l.merging.Done()
-	var bases []int64
-	for _, s := range run {
-		s.file.Close()
-		bases = append(bases, s.base)
-	}
-
+	bases := closeSegments(run)
 	if err := l.removeMergedFiles(bases[1:]); err != nil {
 		return l.poisonAndWrap(err)
 	}

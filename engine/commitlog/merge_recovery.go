@@ -16,13 +16,27 @@ func (l *Log) finishMerges(c *checkpoint, bases []int64) ([]int64, error) {
 		return kept, err
 	}
 
-	if err := l.removeMergedFiles(replaced); err != nil {
+	if err := l.removeReplaced(c, replaced); err != nil {
 		return nil, fmt.Errorf("commitlog: removing the segments that a merge has replaced: %w", err)
 	}
 	l.recovery.Leftovers += len(replaced)
 	l.unlistedWork = blockBytes
 	l.opt.Logger.Info("completed an interrupted merge of segments", "dir", l.dir)
 	return kept, nil
+}
+
+// removeReplaced removes the files that resolveMerges has found. c is its result.
+func (l *Log) removeReplaced(c *checkpoint, replaced []int64) error {
+	if c.Compacted && len(replaced) > 0 {
+		// After a kill, the rename of the merged file may not be durable yet.
+		if err := l.fs.SyncDir(l.dir); err != nil {
+			return err
+		}
+		if err := writeMetaFile(l.fs, l.path(checkpointName), *c); err != nil {
+			return err
+		}
+	}
+	return l.removeMergedFiles(replaced)
 }
 
 // resolveMerges makes c list the segments that committed merges have made, and divides the base
@@ -88,7 +102,11 @@ func (l *Log) readMerged(listed []closedSegment, later []int64) (closedSegment, 
 
 	// A merge removes its last segment last, and ends where that does. This tells it from a stray
 	// file, and in a log with offset gaps from a longer file that holds only part of a segment.
-	if n, _ := slices.BinarySearch(later, m.End); n > 0 {
+	n, _ := slices.BinarySearch(later, m.End)
+	if l.compacted.Load() && n < last {
+		return m, 0, nil
+	}
+	if n > 0 {
 		end, err := l.readEndOffset(later[n-1])
 		if !isNotExist(err) && (err != nil || end != next) {
 			return m, 0, err

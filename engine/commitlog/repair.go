@@ -45,6 +45,11 @@ type Repair struct {
 	mark     syncMark
 	rewrites []segmentRewrite
 
+	// replaced has the segments that an interrupted merge has left, and merged is the checkpoint
+	// without them.
+	replaced []int64
+	merged   checkpoint
+
 	// startUnknown is true if, without the checkpoint, lost segments cannot be told from deleted ones.
 	startUnknown bool
 
@@ -176,10 +181,11 @@ func (r *Repair) plan(format record.Format) error {
 	l.compacted.Store(r.cp.Compacted)
 	l.adopted = r.adopted
 	l.epochs.Store(new(r.cp.Epochs))
-	// The files that a merge has replaced stay, and the next Open removes them.
-	if bases, _, err = l.resolveMerges(&r.cp, bases); err != nil {
+	if bases, r.replaced, err = l.resolveMerges(&r.cp, bases); err != nil {
 		return err
 	}
+	r.merged = r.cp
+	r.merged.Segments = slices.Clone(r.cp.Segments)
 
 	err = r.planSegments(l, bases, known, m)
 	if (err != nil || len(r.Found) > 0) && l.wasMerged(bases) {

@@ -1,6 +1,7 @@
 package commitlog_test
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"maps"
@@ -297,6 +298,53 @@ func (c *repairCheck) repair(disk *vfs.Mem) (all map[string]repairedLog, refused
 		all[plan.Dir] = r
 	}
 	return all, refused, nil
+}
+
+// A segment is lost, or loses its last frames, while a merge is unfinished.
+func TestRepairDuringAMerge(t *testing.T) {
+	eachFormat(t, func(t *testing.T, f record.Format) {
+		opt := commitlog.Options{Format: f, SegmentBytes: 300, CheckpointBytes: 200, IndexBytes: 100, Now: tickingClock()}
+		c := &repairCheck{t: t, dirs: []string{"log"}, opt: opt}
+		disk := vfs.NewMem()
+		disk.After = func(op vfs.Op) {
+			swaps := op.Kind == vfs.OpRename && strings.HasSuffix(op.Name, ".log.tmp")
+			if !swaps && (op.Kind != vfs.OpRemove || filepath.Ext(op.Name) != ".log") {
+				return
+			}
+
+			intact := disk.Kill()
+			want, err := startAndRead(intact.Kill(), c.dirs, opt)
+			require.NoError(t, err)
+			for damage, damaged := range segmentLosses(t, intact, f) {
+				require.NoError(t, c.checkCorrupted(damaged, intact, want, f != record.V2), "after %s: %s", op, damage)
+			}
+		}
+
+		_, err := runScript(disk, opt, newModel())
+		require.NoError(t, err)
+	})
+}
+
+// segmentLosses returns copies of a disk in which a segment is deleted, or cut where a frame starts.
+func segmentLosses(t *testing.T, intact *vfs.Mem, f record.Format) map[string]*vfs.Mem {
+	all := map[string]*vfs.Mem{}
+	for _, name := range segmentFiles(intact) {
+		all[name+" deleted"] = intact.Kill()
+		require.NoError(t, all[name+" deleted"].Remove(name))
+
+		data, err := vfs.ReadFile(intact, name, 1<<20)
+		require.NoError(t, err)
+		frames, _ := record.ParseAll(f, bytes.TrimRight(data, "\x00")) // the last one may end in zeros
+		at := 0
+		for _, frame := range frames {
+			if at += len(frame.Bytes); at < len(data) && !isCompactingTo(intact, name, at) {
+				cut := intact.Kill()
+				cut.Edit(name, func(b []byte) []byte { return b[:at] })
+				all[fmt.Sprint(name, " cut at ", at)] = cut
+			}
+		}
+	}
+	return all
 }
 
 func TestCrashEnumerationWithRepair(t *testing.T) {

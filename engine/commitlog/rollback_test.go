@@ -120,12 +120,12 @@ func TestRollbackOfMergedSegments(t *testing.T) {
 	}
 }
 
-// isMerging reports whether recovery has shortened the checkpoint's list of segments.
+// isMerging reports whether recovery has removed segments, or shortened the checkpoint's list of them.
 func isMerging(t *testing.T, crashed, recovered *vfs.Mem) bool {
 	listed := func(disk *vfs.Mem) int {
 		data, err := vfs.ReadFile(disk, "log/checkpoint", 1<<20)
 		require.NoError(t, err)
 		return strings.Count(string(data), "end_offset")
 	}
-	return listed(recovered) < listed(crashed)
+	return listed(recovered) < listed(crashed) || len(segmentFiles(recovered)) < len(segmentFiles(crashed))
 }
