@@ -17,9 +17,6 @@ type ListEdit struct {
 
 // ListEdits holds edits by the name of their setting. The controller applies them to the latest
 // metadata, so that concurrent edits of one list all take effect.
-//
-// A controller older than 1.6 ignores them. A change must therefore also carry the values that
-// Resolve computes from the sender's metadata.
 type ListEdits map[string]ListEdit
 
 // Resolve returns a copy of changes that also sets each edited list, starting from the current

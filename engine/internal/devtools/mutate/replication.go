@@ -62,7 +62,7 @@ var replicationBugs = []change{
 	{"coordinator-ignores-append-error", "lets a coordinator continue after a failed append", "internal/broker/coordinator/op_queue.go",
 		"\t\t\tdone(err)\n\t\t\tq.sh.close(err)\n", "\t\t\tdone(nil)\n"},
 	{"offsets-not-stored", "stores a group's state without its committed offsets", "internal/broker/coordinator/native_groups.go",
-		"\trecords = append(records, offsetRecords(h.name, storing)...)\n\tif len", "\tif len"},
+		"\trecords = append(records, offsetRecords(h.name, storing)...)\n", ""},
 	{"metadata-applied-before-stored", "applies a metadata record before it is stored", "controller/write_queue.go",
 		"\t\t\tm.emit(Persist{Records: persist})\n\t\t\treturn\n", "\t\t\tm.emit(Persist{Records: persist})\n\t\t\tm.applyChange(c)\n\t\t\treturn\n"},
 	{"failover-outside-isr", "elects a replica outside the ISR in a manual failover", "controller/failover.go",
