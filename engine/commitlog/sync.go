@@ -83,7 +83,7 @@ const markInterval = 16
 
 // writeMark saves the end of the active segment as the sync mark. The caller must have fsynced the
 // segment. If the mark were ahead of the disk, recovery would take an ordinary crash for
-// corruption.
+// corruption. clean tells the next Open that no append follows, and durable fsyncs the mark too.
 func (l *Log) writeMark(clean, durable bool) error {
 	s := l.active
 	l.sync.roundsSinceMark = 0

@@ -27,7 +27,7 @@
 // these locks may wait only for locks further down, or for leaf locks. All are held during disk
 // I/O, unless the list says otherwise.
 //
-//	service    Service.maintenance         one retention and compaction pass at a time
+//	service    maintainer.mu               one retention and compaction pass at a time
 //	node       replicaDriver.roleMu        the role: shared by appends, exclusive to change or close
 //	           replicaDriver.mu            state machine, queues, watchers and producer cache;
 //	                                       I/O only to open the log or load transaction state

@@ -213,8 +213,8 @@ const (
 // The earlier batches may also never come: the partition has forgotten them, they were rejected for good, or they went
 // to a deleted topic. So the refusal is retriable, and the oldest batch is accepted when it arrives again.
 //
-// If the order is unknown, only a partition that has never held a record refuses. It takes the lowest of the batches
-// that may be in flight for the oldest.
+// If the order is unknown, only a partition that has never held a record refuses. It then treats the batch with
+// the lowest sequence number that may be in flight as the oldest.
 func (d *replicaDriver) checkFirstBatch(b commitlog.ProducerBatch, order Order) error {
 	st := d.producers.byID[b.ID]
 	started, refused := st != nil && len(st.batches) > 0, st != nil && len(st.refused) > 0

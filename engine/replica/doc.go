@@ -20,7 +20,8 @@
 // A follower fetches from its log end offset and includes the leader epoch of its last record. From this the leader
 // learns that the follower has stored all earlier records, whether the logs diverge (KIP-101, KIP-279), and what to
 // send next. The high watermark is the lowest log end offset in the ISR, so records below it survive as long as one
-// ISR member does. A write completes when its Acks condition holds.
+// ISR member does. It also waits for any other replica that may be elected; see advanceLeader. A write completes
+// when its Acks condition holds.
 //
 // # Follower
 //

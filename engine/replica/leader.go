@@ -255,9 +255,9 @@ func (r *Replica) canAnswerFetch(p *progress) bool {
 		(fetch.Readers && fetch.HighWatermark < r.hw)
 }
 
-// maximalISR returns the replicas that bound the high watermark: the ISR plus any proposed
-// additions (KIP-497). The controller may already have committed an addition. If it elected that
-// replica, any record committed without it would be lost.
+// maximalISR returns the replicas that bound the high watermark: the ISR plus the additions
+// of any proposal whose outcome is unknown (KIP-497). The controller may already have committed one.
+// If it elected that replica, any record committed without it would be lost.
 func (r *Replica) maximalISR() []BrokerID {
 	ids := slices.Concat(r.assignment.ISR, r.leader.unresolved)
 	if r.leader.proposed != nil {

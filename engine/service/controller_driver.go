@@ -36,7 +36,7 @@ type controllerDriver struct {
 	leaving  atomic.Bool               // a controlled shutdown has begun
 	nextTick atomic.Pointer[time.Time] // when the machine's next timer is due; nil if none is set
 
-	// After Open, only the loop uses these fields.
+	// After Open, only the loop calls the methods of machine, or uses the other fields of this block.
 	machine       controller.Machine
 	commands      map[uint64]func(controller.Done) // the callbacks of unfinished commands, by ID
 	lastID        uint64

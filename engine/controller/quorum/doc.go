@@ -27,7 +27,7 @@
 //
 // # Why a lease is safe
 //
-// Two brokers must never serve as leader of one partition at the same time. Times are in ticks, 20 per session
+// A broker that is cut off must stop serving before its successor is elected. Times are in ticks, 20 per session
 // (sessionTicks). A broker that sends a heartbeat at time s may serve until s + 15 (leaseTicks) if the active
 // controller acknowledges it. The controller does so only after a majority has confirmed, at some time c >= s, that it
 // is still active. Let another member become the active controller at time t:
@@ -40,6 +40,11 @@
 //
 // In both cases the lease ends at s + 15, and no new leader is elected before s + 20. The margin tolerates clock rates
 // that differ by a quarter. quorum.go checks the inequality at compile time.
+//
+// A leader that still sends heartbeats is replaced without that wait, as in a preferred election, a move or after a
+// disk error. Its lease is not renewed until it has learned of that, but for the rest of the lease two brokers may
+// act as leader. That loses no committed record: the old leader needs every ISR member to commit a write, and the
+// new one no longer fetches from it. A write with acks=1 can be lost, as in any change of leader.
 //
 // # Roles and membership
 //
