@@ -16,6 +16,8 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"reflect"
+	"slices"
 
 	"logbook/engine/commitlog"
 	"logbook/engine/controller"
@@ -42,56 +44,46 @@ func (e *FrameError) Error() string {
 
 func (e *FrameError) Unwrap() error { return e.Err }
 
-// Message kinds. The numbers are part of the wire format.
+// Message kinds. The numbers, here and in jsonKinds, are part of the wire format.
 const (
-	kindReplica         = 1
-	kindReportRequest   = 2
-	kindReportResponse  = 3
-	kindGroupsRequest   = 4
-	kindGroupsResponse  = 5
-	kindGroupRequest    = 6
-	kindGroupResponse   = 7
-	kindLeaving         = 8
-	kindIntroduce       = 9
-	kindCommandRequest  = 11
-	kindCommandResponse = 12
-	kindQuorumRequest   = 13
-	kindQuorumResponse  = 14
-	kindShareRequest    = 15
-	kindShareResponse   = 16
-
-	kindTransactionCheck   = 17
-	kindTransactionChecked = 18
-	kindTransactionEnd     = 19
-	kindTransactionEnded   = 20
-
+	kindReplica    = 1
+	kindLeaving    = 8
 	kindRaft       = 10 // a Raft message; its body is the cluster id, the broker epoch and the raftpb encoding
 	kindController = 32 // first wire code of the non-Raft controller messages, which are numbered consecutively
 )
 
-// controllerKinds holds a decoder for each controller message. Entry i has the wire code kindController+i.
-var controllerKinds = []struct {
-	is     func(controller.Message) bool
-	decode func([]byte) (controller.Message, error)
-}{
-	codecFor[controller.Heartbeat](), codecFor[controller.HeartbeatAck](), codecFor[controller.FetchDecisions](), codecFor[controller.Decisions](),
-	codecFor[controller.ProposeChange](), codecFor[controller.ChangeProposed](), codecFor[controller.CreateReplicas](), codecFor[controller.ReplicasCreated](),
-	codecFor[controller.AskReport](), codecFor[controller.ReportReply](), codecFor[controller.AskDigests](), codecFor[controller.DigestsReply](),
-	codecFor[controller.Meet](), codecFor[controller.Form](), codecFor[controller.BrokerHeartbeat](),
-	codecFor[controller.BrokerHeartbeatAck](), codecFor[controller.AckedIndexRequest](), codecFor[controller.AckedIndexResponse](),
+// jsonKinds holds the type of each message whose body is JSON, indexed by its kind.
+var jsonKinds = []reflect.Type{
+	2:  reflect.TypeFor[service.ReportRequest](),
+	3:  reflect.TypeFor[service.ReportResponse](),
+	4:  reflect.TypeFor[coordinator.GroupsRequest](),
+	5:  reflect.TypeFor[coordinator.GroupsResponse](),
+	6:  reflect.TypeFor[coordinator.GroupRequest](),
+	7:  reflect.TypeFor[coordinator.GroupResponse](),
+	9:  reflect.TypeFor[service.Introduce](),
+	11: reflect.TypeFor[service.CommandRequest](),
+	12: reflect.TypeFor[service.CommandResponse](),
+	13: reflect.TypeFor[service.QuorumRequest](),
+	14: reflect.TypeFor[service.QuorumResponse](),
+	15: reflect.TypeFor[coordinator.ShareStateRequest](),
+	16: reflect.TypeFor[coordinator.ShareStateResponse](),
+	17: reflect.TypeFor[coordinator.TransactionCheck](),
+	18: reflect.TypeFor[coordinator.TransactionChecked](),
+	19: reflect.TypeFor[coordinator.TransactionEnd](),
+	20: reflect.TypeFor[coordinator.TransactionEnded](),
 }
 
-func codecFor[M controller.Message]() (k struct {
-	is     func(controller.Message) bool
-	decode func([]byte) (controller.Message, error)
-}) {
-	k.is = func(m controller.Message) bool { _, ok := m.(M); return ok }
-	k.decode = func(body []byte) (controller.Message, error) {
-		var m M
-		err := json.Unmarshal(body, &m)
-		return m, err
-	}
-	return k
+// controllerKinds holds the type of each controller message. Entry i has the wire code kindController+i.
+var controllerKinds = []reflect.Type{
+	reflect.TypeFor[controller.Heartbeat](), reflect.TypeFor[controller.HeartbeatAck](),
+	reflect.TypeFor[controller.FetchDecisions](), reflect.TypeFor[controller.Decisions](),
+	reflect.TypeFor[controller.ProposeChange](), reflect.TypeFor[controller.ChangeProposed](),
+	reflect.TypeFor[controller.CreateReplicas](), reflect.TypeFor[controller.ReplicasCreated](),
+	reflect.TypeFor[controller.AskReport](), reflect.TypeFor[controller.ReportReply](),
+	reflect.TypeFor[controller.AskDigests](), reflect.TypeFor[controller.DigestsReply](),
+	reflect.TypeFor[controller.Meet](), reflect.TypeFor[controller.Form](),
+	reflect.TypeFor[controller.BrokerHeartbeat](), reflect.TypeFor[controller.BrokerHeartbeatAck](),
+	reflect.TypeFor[controller.AckedIndexRequest](), reflect.TypeFor[controller.AckedIndexResponse](),
 }
 
 // Append encodes messages as one frame onto dst.
@@ -122,47 +114,15 @@ func appendMessage(dst []byte, m service.PeerMessage) ([]byte, error) {
 		if r, ok := m.Message.(controller.RaftMessage); ok {
 			return appendBody(dst, kindRaft, append(binary.BigEndian.AppendUint64(r.Cluster[:], r.BrokerEpoch), r.Data...)), nil
 		}
-		for i, k := range controllerKinds {
-			if k.is(m.Message) {
-				return appendJSON(dst, byte(kindController+i), m.Message)
-			}
+		if i := slices.Index(controllerKinds, reflect.TypeOf(m.Message)); i >= 0 {
+			return appendJSON(dst, byte(kindController+i), m.Message)
 		}
-	case service.Introduce:
-		return appendJSON(dst, kindIntroduce, m)
 	case service.Leaving:
 		return appendBody(dst, kindLeaving, nil), nil
-	case service.CommandRequest:
-		return appendJSON(dst, kindCommandRequest, m)
-	case service.CommandResponse:
-		return appendJSON(dst, kindCommandResponse, m)
-	case service.QuorumRequest:
-		return appendJSON(dst, kindQuorumRequest, m)
-	case service.QuorumResponse:
-		return appendJSON(dst, kindQuorumResponse, m)
-	case service.ReportRequest:
-		return appendJSON(dst, kindReportRequest, m)
-	case service.ReportResponse:
-		return appendJSON(dst, kindReportResponse, m)
-	case coordinator.GroupsRequest:
-		return appendJSON(dst, kindGroupsRequest, m)
-	case coordinator.GroupsResponse:
-		return appendJSON(dst, kindGroupsResponse, m)
-	case coordinator.GroupRequest:
-		return appendJSON(dst, kindGroupRequest, m)
-	case coordinator.GroupResponse:
-		return appendJSON(dst, kindGroupResponse, m)
-	case coordinator.ShareStateRequest:
-		return appendJSON(dst, kindShareRequest, m)
-	case coordinator.ShareStateResponse:
-		return appendJSON(dst, kindShareResponse, m)
-	case coordinator.TransactionCheck:
-		return appendJSON(dst, kindTransactionCheck, m)
-	case coordinator.TransactionChecked:
-		return appendJSON(dst, kindTransactionChecked, m)
-	case coordinator.TransactionEnd:
-		return appendJSON(dst, kindTransactionEnd, m)
-	case coordinator.TransactionEnded:
-		return appendJSON(dst, kindTransactionEnded, m)
+	default:
+		if kind := slices.Index(jsonKinds, reflect.TypeOf(m)); kind > 0 {
+			return appendJSON(dst, byte(kind), m)
+		}
 	}
 	return dst, fmt.Errorf("peer: cannot encode message type %T", m)
 }
@@ -253,45 +213,18 @@ func decode(kind byte, body []byte) (service.PeerMessage, error) {
 		n := copy(r.Cluster[:], body)
 		r.BrokerEpoch, r.Data = binary.BigEndian.Uint64(body[n:]), body[n+8:]
 		return service.ControllerMessage{Message: r}, nil
-	case kindIntroduce:
-		return fromJSON[service.Introduce](body)
 	case kindLeaving:
 		return service.Leaving{}, nil
-	case kindCommandRequest:
-		return fromJSON[service.CommandRequest](body)
-	case kindCommandResponse:
-		return fromJSON[service.CommandResponse](body)
-	case kindQuorumRequest:
-		return fromJSON[service.QuorumRequest](body)
-	case kindQuorumResponse:
-		return fromJSON[service.QuorumResponse](body)
-	case kindReportRequest:
-		return fromJSON[service.ReportRequest](body)
-	case kindReportResponse:
-		return fromJSON[service.ReportResponse](body)
-	case kindGroupsRequest:
-		return fromJSON[coordinator.GroupsRequest](body)
-	case kindGroupsResponse:
-		return fromJSON[coordinator.GroupsResponse](body)
-	case kindGroupRequest:
-		return fromJSON[coordinator.GroupRequest](body)
-	case kindGroupResponse:
-		return fromJSON[coordinator.GroupResponse](body)
-	case kindShareRequest:
-		return fromJSON[coordinator.ShareStateRequest](body)
-	case kindShareResponse:
-		return fromJSON[coordinator.ShareStateResponse](body)
-	case kindTransactionCheck:
-		return fromJSON[coordinator.TransactionCheck](body)
-	case kindTransactionChecked:
-		return fromJSON[coordinator.TransactionChecked](body)
-	case kindTransactionEnd:
-		return fromJSON[coordinator.TransactionEnd](body)
-	case kindTransactionEnded:
-		return fromJSON[coordinator.TransactionEnded](body)
+	}
+	if int(kind) < len(jsonKinds) && jsonKinds[kind] != nil {
+		m, err := fromJSON[service.PeerMessage](jsonKinds[kind], body)
+		if err != nil {
+			return nil, &FrameError{Reason: fmt.Sprintf("malformed %T", m), Err: err}
+		}
+		return m, nil
 	}
 	if i := int(kind) - kindController; i >= 0 && i < len(controllerKinds) {
-		m, err := controllerKinds[i].decode(body)
+		m, err := fromJSON[controller.Message](controllerKinds[i], body)
 		if err != nil {
 			return nil, &FrameError{Reason: "malformed controller message", Err: err}
 		}
@@ -300,12 +233,11 @@ func decode(kind byte, body []byte) (service.PeerMessage, error) {
 	return nil, &FrameError{Reason: fmt.Sprintf("unknown message kind %d; the peer may run a newer version", kind)}
 }
 
-func fromJSON[M service.PeerMessage](body []byte) (service.PeerMessage, error) {
-	var m M
-	if err := json.Unmarshal(body, &m); err != nil {
-		return nil, &FrameError{Reason: fmt.Sprintf("malformed %T", m), Err: err}
-	}
-	return m, nil
+// fromJSON decodes a value of type t, which must implement M.
+func fromJSON[M any](t reflect.Type, body []byte) (M, error) {
+	m := reflect.New(t)
+	err := json.Unmarshal(body, m.Interface())
+	return m.Elem().Interface().(M), err
 }
 
 // replicaKinds lists the replication message types. A type's wire code is its index plus one.
@@ -361,12 +293,7 @@ func appendReplicaHeader(b []byte, m service.ReplicaMessage) []byte {
 
 // encodeEnum returns the 1-based index of name in list, or 0 if it is absent.
 func encodeEnum[T comparable](list []T, name T) byte {
-	for i, n := range list {
-		if n == name {
-			return byte(i + 1)
-		}
-	}
-	return 0
+	return byte(slices.Index(list, name) + 1)
 }
 
 func appendBytes(b, data []byte) []byte {

@@ -81,6 +81,40 @@ func TestRoundTrip(t *testing.T) {
 	assert.Equal(t, messages, got)
 }
 
+// Brokers of two releases talk to each other during an upgrade, so a kind must keep its number.
+func TestKindsKeepTheirNumbers(t *testing.T) {
+	for kind, m := range map[byte]service.PeerMessage{
+		2:  service.ReportRequest{},
+		3:  service.ReportResponse{},
+		4:  coordinator.GroupsRequest{},
+		5:  coordinator.GroupsResponse{},
+		6:  coordinator.GroupRequest{},
+		7:  coordinator.GroupResponse{},
+		8:  service.Leaving{},
+		9:  service.Introduce{},
+		11: service.CommandRequest{},
+		12: service.CommandResponse{},
+		13: service.QuorumRequest{},
+		14: service.QuorumResponse{},
+		15: coordinator.ShareStateRequest{},
+		16: coordinator.ShareStateResponse{},
+		17: coordinator.TransactionCheck{},
+		18: coordinator.TransactionChecked{},
+		19: coordinator.TransactionEnd{},
+		20: coordinator.TransactionEnded{},
+		32: service.ControllerMessage{Message: controller.Heartbeat{}},
+		49: service.ControllerMessage{Message: controller.AckedIndexResponse{}},
+	} {
+		frame, err := peer.Append(nil, m)
+		require.NoError(t, err)
+		assert.Equal(t, kind, frame[4], "%T", m)
+
+		got, err := peer.Decode(frame[4:])
+		require.NoError(t, err)
+		assert.Equal(t, []service.PeerMessage{m}, got)
+	}
+}
+
 func TestTruncatedFramesAreRejected(t *testing.T) {
 	frame, err := peer.Append(nil, messages...)
 	require.NoError(t, err)
