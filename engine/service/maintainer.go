@@ -34,7 +34,7 @@ type maintainer struct {
 // maintain runs the periodic maintenance and schedules the next run.
 func (m *maintainer) maintain() {
 	m.s.runAsync(func() {
-		m.s.hooks.LoadAll()
+		m.s.groups.LoadAll()
 		m.s.dir.saveMetadataMark()
 		m.runPass()
 		m.s.after(m.maintainEvery(), m.maintain)
@@ -52,7 +52,7 @@ func (m *maintainer) runPass() {
 		}
 	})
 	if _, current := m.deletionTime(); current {
-		m.s.hooks.ExpireOffsets()
+		m.s.groups.ExpireOffsets()
 	}
 }
 

@@ -70,7 +70,7 @@ func Open(cfg Config) (*Service, error) {
 	if err != nil {
 		return nil, errors.Join(err, store.Close())
 	}
-	s.groups, s.hooks = coordinator.New(cfg.coordinatorConfig(s), coordinatorHost{s})
+	s.groups = coordinator.New(cfg.coordinatorConfig(s), coordinatorHost{s})
 	s.dir.logOrphanedTopics(image)
 	s.node.OpenReplicas(image.ReplicasOn(cfg.ID)...)
 	if s.dir.adoption != nil {

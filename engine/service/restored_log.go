@@ -76,7 +76,7 @@ func (d *controllerDriver) holdBack(p Partition, a replica.Assignment) bool {
 }
 
 func (d *controllerDriver) rewindRestored(p Partition, r *restoredLog) {
-	d.s.hooks.RewindAfterLoss(p, r.end, func(err error) {
+	d.s.groups.RewindAfterLoss(p, r.end, func(err error) {
 		overdue := d.s.now().Sub(r.heldSince) >= suspicionTimeout
 		switch {
 		case err == nil:

@@ -137,7 +137,7 @@ func (v *sharePartition) callCoordinator(q coordinator.ShareStateRequest, onTime
 		if v.closeErr != nil {
 			return
 		}
-		v.s.hooks.SharedState(q, func(r coordinator.ShareStateResponse, err error) {
+		v.s.groups.SharedState(q, func(r coordinator.ShareStateResponse, err error) {
 			v.loop.Do(func() {
 				switch {
 				case v.closeErr != nil:

@@ -51,7 +51,7 @@ func (u *uncleanElection) elect() {
 
 func (u *uncleanElection) rewindGroups(end int64) {
 	s := u.s
-	s.hooks.RewindGroups(u.election.Partition, end, func(moved bool, err error) {
+	s.groups.RewindGroups(u.election.Partition, end, func(moved bool, err error) {
 		u.moved = u.moved || moved
 		switch {
 		case err == nil:

@@ -67,7 +67,7 @@ func (d *controllerDriver) publishView() {
 	}
 	if old != nil && v.image.Lost(old.image) {
 		d.s.shares.closeDeletedTopics()
-		d.s.hooks.TopicsDeleted()
+		d.s.groups.TopicsDeleted()
 	}
 	if c, ok := d.machine.(interface{ CurrentUntil() time.Time }); ok {
 		d.s.maintainer.currentUntil.Store(new(c.CurrentUntil())) // after the view that it applies to

@@ -67,12 +67,16 @@ type Coordinator struct {
 	lastConnection atomic.Uint64
 }
 
-// New returns a coordinator and the hooks that its broker must call.
-func New(cfg Config, host Host) (*Coordinator, Hooks) {
+// New returns a coordinator. Its broker must call Assigned, TopicsDeleted, Deliver and Close as those
+// events occur, and LoadAll and ExpireOffsets at intervals.
+func New(cfg Config, host Host) *Coordinator {
 	s := &Coordinator{cfg: cfg, host: host, node: cfg.Node, timers: cfg.Timers, now: cfg.Now, logger: cfg.Logger}
 	s.shards = newShardSet(s)
-	return s, Hooks{s}
+	return s
 }
+
+// Close fails all pending requests with err.
+func (s *Coordinator) Close(err error) { s.shards.close(err) }
 
 // after schedules f to run after d. f must not block.
 func (s *Coordinator) after(d time.Duration, f func()) *schedule.Timer {

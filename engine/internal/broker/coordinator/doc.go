@@ -2,10 +2,10 @@
 // transactional ID hashes to a partition of the internal topic __groups. The leader of that
 // partition is the coordinator and persists its state there, so that the next leader can take over.
 //
-// Clients' requests enter at the methods of [Coordinator], which service.Service embeds. The
-// broker's events and other brokers' requests (messages.go) enter at [Hooks]. A request finds its
-// shard, which is the state of one partition of __groups, waits in the queue of its group or
-// transaction (op_queue.go), and is answered once its change is replicated.
+// Clients' requests and the broker's events enter at the methods of [Coordinator], and other
+// brokers' requests (messages.go) at [Coordinator.Deliver]. A request finds its shard, which is the
+// state of one partition of __groups, waits in the queue of its group or transaction (op_queue.go),
+// and is answered once its change is replicated.
 //
 //	find and load a shard     find_coordinator.go, shard_set.go, shard.go, leader_check.go
 //	store it                  storage.go, compaction.go, stored_commit.go

@@ -31,7 +31,6 @@ const (
 // memory.
 type broker struct {
 	*coordinator.Coordinator
-	hooks coordinator.Hooks
 
 	c        *cluster
 	id       brokerID
@@ -61,7 +60,7 @@ func openBroker(c *cluster, id brokerID, disk *vfs.Mem) *broker {
 	require.NoError(c.t, err)
 
 	handler := slog.NewTextHandler(logPrinter{b}, &slog.HandlerOptions{ReplaceAttr: omitNoise})
-	b.Coordinator, b.hooks = coordinator.New(coordinator.Config{
+	b.Coordinator = coordinator.New(coordinator.Config{
 		ID: id, GroupPartitions: c.groupPartitions, InitialRebalanceDelay: c.rebalanceDelay,
 		WriteTimeout: writeTimeout, Node: b.node, Timers: &b.timers, Now: now,
 		Random: rand.NewChaCha8([32]byte{byte(id)}),
@@ -78,7 +77,7 @@ func openBroker(c *cluster, id brokerID, disk *vfs.Mem) *broker {
 
 func (b *broker) close() {
 	b.closed = true
-	b.hooks.Close(fault.Unavailable("broker %d is shutting down", b.id))
+	b.Close(fault.Unavailable("broker %d is shutting down", b.id))
 	require.NoError(b.c.t, b.node.Close())
 	b.timers.Close()
 	b.c.settle()
@@ -100,7 +99,7 @@ func (b *broker) applyMetadata(image *metadata.Image) {
 		}
 	}
 	if image.Lost(old) {
-		b.hooks.TopicsDeleted()
+		b.TopicsDeleted()
 	}
 
 	for _, p := range image.ReplicasOn(b.id) {
@@ -114,7 +113,7 @@ func (b *broker) applyMetadata(image *metadata.Image) {
 		}
 		b.node.Assign(p, a)
 		if p.Topic == coordinator.GroupsTopic {
-			b.hooks.Assigned(p, a)
+			b.Assigned(p, a)
 		}
 	}
 }
@@ -181,7 +180,7 @@ func (b *broker) Call(
 
 	m := request(1)
 	p := packet{"requests", b.id, to, func() {
-		known := b.c.broker(to).hooks.Deliver(m, func(response coordinator.Message) {
+		known := b.c.broker(to).Deliver(m, func(response coordinator.Message) {
 			b.c.send(packet{"responses", to, b.id, func() { answer(response, nil) }})
 		})
 		require.True(b.c.t, known, "the coordinator ignores %T", m)

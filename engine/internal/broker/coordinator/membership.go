@@ -117,7 +117,7 @@ func (h *hostedGroup) storeMembers(done func(error)) {
 		done(nil)
 		return
 	}
-	h.lastActive = h.sh.s.now() // a member may come and go between two runs of expireOffsets
+	h.lastActive = h.sh.s.now() // a member may come and go between two runs of ExpireOffsets
 	if len(m.Consumer) > maxMembership {
 		m.Consumer, fits = group.NewConsumer(group.ConsumerOptions{}).Snapshot(), false
 	}

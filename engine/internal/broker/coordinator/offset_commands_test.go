@@ -83,10 +83,10 @@ func (s *story) rewind(c *command) {
 	p, end := c.partition(c.args[0]), int64(c.number(c.options["to"]))
 	b := c.sendTo(s.broker(1))
 	if c.has("after-loss") {
-		b.hooks.RewindAfterLoss(p, end, c.done)
+		b.RewindAfterLoss(p, end, c.done)
 		return
 	}
-	b.hooks.RewindGroups(p, end, func(moved bool, err error) { c.respond(err, "moved: %v", moved) })
+	b.RewindGroups(p, end, func(moved bool, err error) { c.respond(err, "moved: %v", moved) })
 }
 
 // shareState reads or writes a share group's delivery state, as the partition's leader does.
@@ -95,7 +95,7 @@ func (s *story) shareState(c *command) {
 	b := c.sendTo(s.leader(q.Partition))
 
 	if c.args[0] == "read" {
-		b.hooks.SharedState(q, func(r coordinator.ShareStateResponse, err error) {
+		b.SharedState(q, func(r coordinator.ShareStateResponse, err error) {
 			start := describeOffset(r.State.Offset, r.State.Note)
 			c.respond(err, "version %d, start %s", r.Version, start)
 		})
@@ -106,5 +106,5 @@ func (s *story) shareState(c *command) {
 	q.Next = &coordinator.OffsetAndMetadata{Offset: int64(c.number(c.options["start"]))}
 	q.Next.Note.Version = int64(c.number(c.options["version"]))
 	q.Next.Note.Deliveries = c.options["deliveries"]
-	b.hooks.SharedState(q, func(_ coordinator.ShareStateResponse, err error) { c.done(err) })
+	b.SharedState(q, func(_ coordinator.ShareStateResponse, err error) { c.done(err) })
 }

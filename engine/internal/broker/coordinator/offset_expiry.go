@@ -10,20 +10,15 @@ import (
 	"logbook/engine/metadata"
 )
 
-// expireOffsets deletes committed offsets that are past offsets.retention.minutes. It does nothing if that setting is
+// ExpireOffsets deletes committed offsets that are past offsets.retention.minutes. It does nothing if that setting is
 // unset, which is the default.
-func (s *Coordinator) expireOffsets() {
+func (s *Coordinator) ExpireOffsets() {
 	minutes, ok := s.host.Image().BrokerSetting(s.cfg.ID, metadata.OffsetsRetention)
 	if !ok || minutes >= math.MaxInt32 { // unlimited retention
 		return
 	}
-	for _, p := range s.shards.ledPartitions() {
-		s.shards.withShard(p, func(sh *shard, err error) {
-			if err == nil {
-				sh.expireOffsets(sh.s.now().Add(-time.Duration(minutes) * time.Minute))
-			}
-		})
-	}
+	retention := time.Duration(minutes) * time.Minute
+	s.shards.forEachLed(func(sh *shard) { sh.expireOffsets(s.now().Add(-retention)) })
 }
 
 // expireOffsets deletes offsets that were committed before the cutoff time. It skips groups that have had members

@@ -11,23 +11,12 @@ import (
 // groups, so the delay lets several deletions share one scan. Clients stop seeing the offsets immediately.
 const purgeDelay = 200 * time.Millisecond
 
-// schedulePurge schedules the removal of the committed offsets of deleted topics.
-func (s *Coordinator) schedulePurge() {
+// TopicsDeleted schedules the removal of the committed offsets of deleted topics.
+func (s *Coordinator) TopicsDeleted() {
 	if !s.purgeScheduled.Swap(true) {
 		s.after(purgeDelay, func() {
 			s.purgeScheduled.Store(false)
-			s.purgeDeletedTopics()
-		})
-	}
-}
-
-// purgeDeletedTopics removes the committed offsets of deleted topics from all groups that this broker coordinates.
-func (s *Coordinator) purgeDeletedTopics() {
-	for _, p := range s.shards.ledPartitions() {
-		s.shards.withShard(p, func(sh *shard, err error) {
-			if err == nil {
-				sh.purgeDeletedTopics()
-			}
+			s.shards.forEachLed((*shard).purgeDeletedTopics)
 		})
 	}
 }

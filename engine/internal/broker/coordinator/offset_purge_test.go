@@ -25,7 +25,7 @@ func (l *scanCounter) Image() *metadata.Image {
 func TestTopicDeletionsShareOnePurge(t *testing.T) {
 	now, l := time.Unix(1000, 0), &scanCounter{}
 	timers := &schedule.Timers{}
-	_, d := New(Config{Timers: timers, Now: func() time.Time { return now }}, l)
+	d := New(Config{Timers: timers, Now: func() time.Time { return now }}, l)
 	for lot := range 3 {
 		for range 500 {
 			d.TopicsDeleted()

@@ -30,12 +30,13 @@ func newShardSet(s *Coordinator) *shardSet {
 	}
 }
 
-// onAssignment unloads a partition's coordinator state if its leader or epoch has changed. Pending requests fail, so
-// that clients look up the coordinator again.
-func (c *shardSet) onAssignment(p Partition, a replica.Assignment) {
+// Assigned unloads the state of a partition of GroupsTopic if its leader or epoch has changed. Pending requests fail,
+// so that clients look up the coordinator again.
+func (s *Coordinator) Assigned(p Partition, a replica.Assignment) {
+	c := s.shards
 	c.mu.Lock()
 	sh := c.byPartition[p]
-	stale := sh != nil && (a.Leader != c.s.cfg.ID || a.LeaderEpoch != sh.epoch)
+	stale := sh != nil && (a.Leader != s.cfg.ID || a.LeaderEpoch != sh.epoch)
 	if stale {
 		c.forget(p)
 	}
@@ -159,12 +160,20 @@ func collect[T any](c *shardSet, read func(*shard) []T, done func([]T, error)) {
 	latch.CountDown(finish)
 }
 
-// loadAll loads each partition of __groups that this broker leads, without waiting for a request. Loading starts the
+// LoadAll loads each partition of __groups that this broker leads, without waiting for a request. Loading starts the
 // transaction timeouts, so that an abandoned transaction cannot block read_committed consumers forever after a
 // failover.
-func (c *shardSet) loadAll() {
+func (s *Coordinator) LoadAll() { s.shards.forEachLed(func(*shard) {}) }
+
+// forEachLed calls f with each shard that this broker leads, on the shard's event loop. It skips a
+// shard that fails to load; the next maintenance pass tries that again.
+func (c *shardSet) forEachLed(f func(*shard)) {
 	for _, p := range c.ledPartitions() {
-		c.withShard(p, func(*shard, error) {}) // a failed load is retried on the next maintenance pass
+		c.withShard(p, func(sh *shard, err error) {
+			if err == nil {
+				f(sh)
+			}
+		})
 	}
 }
 

@@ -39,8 +39,9 @@ func (s *Coordinator) SetShared(name string, offsets map[Partition]int64, done f
 	})
 }
 
-// requestShareState routes a ShareStateRequest to the group's coordinator.
-func (s *Coordinator) requestShareState(q ShareStateRequest, done func(ShareStateResponse, error)) {
+// SharedState asks a share group's coordinator to read or write the group's delivery state for one partition
+// (KIP-932).
+func (s *Coordinator) SharedState(q ShareStateRequest, done func(ShareStateResponse, error)) {
 	s.callCoordinator(q.Group, func() { s.handleShareState(q, done) }, func(id uint64) Message { q.ID = id; return q }, func(m Message, err error) {
 		r, _ := m.(ShareStateResponse)
 		switch {

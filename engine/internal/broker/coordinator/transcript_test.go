@@ -144,8 +144,8 @@ var commands = map[string]func(*story, *command){
 	},
 	"maintain": func(s *story, _ *command) {
 		for _, b := range s.brokers {
-			b.hooks.LoadAll()
-			b.hooks.ExpireOffsets()
+			b.LoadAll()
+			b.ExpireOffsets()
 		}
 	},
 

@@ -184,7 +184,7 @@ func (s *story) oldestTransaction(c *command) {
 }
 
 func (s *story) forget(c *command) {
-	coordinator.Forget(c.sendToCoordinator(c.args[0]).Coordinator, c.args[0], c.done)
+	c.sendToCoordinator(c.args[0]).Forget(c.args[0], c.done)
 }
 
 func (s *story) repeatMarkers(*command) {

@@ -111,14 +111,10 @@ func (s *Coordinator) awaitMarkers(id string, done func()) {
 }
 
 // Forget aborts the open transaction of a transactional ID and removes the ID, so that its producer must initialize
-// again. c is a Coordinator.
+// again.
 //
 // Errors: NotCoordinator, BadRequest, Unavailable.
-func Forget(c interface{ forget(string, func(error)) }, id string, done func(error)) {
-	c.forget(id, done)
-}
-
-func (s *Coordinator) forget(id string, done func(error)) {
+func (s *Coordinator) Forget(id string, done func(error)) {
 	s.updateTransaction(id, func(t transaction.Transaction) (transaction.Transaction, error) {
 		if t.State == transaction.Ongoing || t.Ending() {
 			return t.Expire(t.Deadline()), transaction.ErrBusy

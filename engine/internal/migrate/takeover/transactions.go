@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/internal/broker/transaction"
 	"logbook/engine/internal/migrate/kafkadir"
 	"logbook/engine/internal/schedule"
@@ -52,7 +51,7 @@ func reconcileTransactions(ctx context.Context, s *service.Service, k *kafkadir.
 	defer cancel()
 	ids, aborts := k.StaleTransactions(own)
 	for _, id := range ids {
-		if err := retryCall(ctx, func(done func(error)) { coordinator.Forget(s.Coordinator(), id, done) }); err != nil {
+		if err := retryCall(ctx, func(done func(error)) { s.Coordinator().Forget(id, done) }); err != nil {
 			return fmt.Errorf("takeover: fencing the producer %q, which has used Kafka since: %w", id, err)
 		}
 	}
