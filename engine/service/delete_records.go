@@ -72,8 +72,12 @@ func (s *Service) awaitLogStart(p Partition, start int64, deadline time.Time, do
 		return
 	}
 
-	adopted := make([]bool, len(followers))
-	finish := func() {
+	ask := func(id BrokerID, answer func(adopted bool, err error)) {
+		s.requestReports(id, []Partition{p}, func(r []ReplicaReport, err error) {
+			answer(err == nil && r[0].LogStartOffset >= start, err)
+		})
+	}
+	schedule.Gather(followers, ask, func(adopted []bool, _ []error) {
 		behind := slices.Index(adopted, false)
 		switch {
 		case behind < 0:
@@ -86,15 +90,7 @@ func (s *Service) awaitLogStart(p Partition, start int64, deadline time.Time, do
 				s.runAlways(func() { s.awaitLogStart(p, start, deadline, done) })
 			})
 		}
-	}
-
-	latch := schedule.NewLatch(len(followers))
-	for i, id := range followers {
-		s.requestReports(id, []Partition{p}, func(r []ReplicaReport, err error) {
-			adopted[i] = err == nil && r[0].LogStartOffset >= start
-			latch.CountDown(finish)
-		})
-	}
+	})
 }
 
 // electableFollowers returns the other replicas that a clean election can choose, of a partition

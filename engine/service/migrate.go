@@ -97,32 +97,26 @@ func (a *adoption) adoptTopic(t legacydata.Topic, done func(error)) {
 		}
 	}
 	brokers := slices.Sorted(maps.Keys(parts))
-	answers, failures := make([][]ReplicaReport, len(brokers)), make([]error, len(brokers))
-	latch := schedule.NewLatch(len(brokers))
-	for i, id := range brokers {
-		a.s.requestReports(id, parts[id], func(all []ReplicaReport, err error) {
-			answers[i], failures[i] = all, err
-			latch.CountDown(func() {
-				if err := errors.Join(failures...); err != nil {
-					done(err)
-					return
-				}
-				report := func(id BrokerID, p Partition) ReplicaReport {
-					return answers[slices.Index(brokers, id)][slices.Index(parts[id], p)]
-				}
-				next := topicAdoption{Record: t.Record}
-				for p, replicas := range t.Replicas {
-					assigned, err := initialAssignment(replicas, func(id BrokerID) ReplicaReport { return report(id, Partition{Topic: t.Record.Name, ID: p}) })
-					if err != nil {
-						done(fmt.Errorf("migrating a legacy topic: cannot choose a leader for partition %d: %w", p, err))
-						return
-					}
-					next.Assignments = append(next.Assignments, assigned)
-				}
-				a.s.submitCommand(Command{AdoptTopic: &next}, func(_ controller.FailoverResult, err error) { done(err) })
-			})
-		})
-	}
+	ask := func(id BrokerID, answer func([]ReplicaReport, error)) { a.s.requestReports(id, parts[id], answer) }
+	schedule.Gather(brokers, ask, func(answers [][]ReplicaReport, failures []error) {
+		if err := errors.Join(failures...); err != nil {
+			done(err)
+			return
+		}
+		report := func(id BrokerID, p Partition) ReplicaReport {
+			return answers[slices.Index(brokers, id)][slices.Index(parts[id], p)]
+		}
+		next := topicAdoption{Record: t.Record}
+		for p, replicas := range t.Replicas {
+			assigned, err := initialAssignment(replicas, func(id BrokerID) ReplicaReport { return report(id, Partition{Topic: t.Record.Name, ID: p}) })
+			if err != nil {
+				done(fmt.Errorf("migrating a legacy topic: cannot choose a leader for partition %d: %w", p, err))
+				return
+			}
+			next.Assignments = append(next.Assignments, assigned)
+		}
+		a.s.submitCommand(Command{AdoptTopic: &next}, func(_ controller.FailoverResult, err error) { done(err) })
+	})
 }
 
 // initialAssignment makes the most up-to-date replica the leader and the only member of the ISR.

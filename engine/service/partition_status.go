@@ -42,19 +42,15 @@ func (s *Service) PartitionStatus(p Partition, done func(PartitionStatus, error)
 		return
 	}
 	a, _ := s.Image().Assignment(p)
-	latch := schedule.NewLatch(len(a.Replicas))
-	answers := make([]ReplicaStatus, len(a.Replicas))
-	for i, id := range a.Replicas {
+	schedule.Gather(a.Replicas, func(id BrokerID, answer func(ReplicaStatus, error)) {
 		s.requestReports(id, []Partition{p}, func(r []ReplicaReport, err error) {
-			answers[i] = ReplicaStatus{Broker: id, Known: err == nil}
 			if err != nil {
-				answers[i].Report.Problem = err.Error()
-			} else {
-				answers[i].Report = r[0]
+				answer(ReplicaStatus{Broker: id, Report: ReplicaReport{Problem: err.Error()}}, err)
+				return
 			}
-			latch.CountDown(func() { done(partitionStatus(a, answers), nil) })
+			answer(ReplicaStatus{Broker: id, Known: true, Report: r[0]}, nil)
 		})
-	}
+	}, func(replicas []ReplicaStatus, _ []error) { done(partitionStatus(a, replicas), nil) })
 }
 
 func partitionStatus(a replica.Assignment, replicas []ReplicaStatus) PartitionStatus {

@@ -13,30 +13,16 @@ import (
 // reports their total number. It omits groups that move to another coordinator during the call.
 func (s *Coordinator) Coordinated(limit int, done func(groups []GroupDescription, all int)) {
 	s.shards.listNames(func(names []string, _ error) {
-		all := len(names)
-		names = names[:min(limit, all)]
-		if len(names) == 0 {
-			done(nil, all)
-			return
-		}
-		found := make([]*GroupDescription, len(names))
-		latch := schedule.NewLatch(len(names))
-		for i, name := range names {
-			s.shards.describe(name, func(d GroupDescription, err error) {
-				if err == nil {
-					found[i] = &d
+		first := names[:min(limit, len(names))]
+		schedule.Gather(first, s.shards.describe, func(found []GroupDescription, errs []error) {
+			var groups []GroupDescription
+			for i, d := range found {
+				if errs[i] == nil {
+					groups = append(groups, d)
 				}
-				latch.CountDown(func() {
-					var groups []GroupDescription
-					for _, d := range found {
-						if d != nil {
-							groups = append(groups, *d)
-						}
-					}
-					done(groups, all)
-				})
-			})
-		}
+			}
+			done(groups, len(names))
+		})
 	})
 }
 
@@ -83,18 +69,9 @@ func (s *Coordinator) Groups(done func([]string, error)) {
 	brokers := slices.DeleteFunc(slices.Clone(s.host.Members()), func(id BrokerID) bool {
 		return id != s.cfg.ID && !s.host.Alive(id)
 	})
-	lists, errs := make([][]string, len(brokers)), make([]error, len(brokers))
-	latch := schedule.NewLatch(len(brokers))
-	finish := func() {
+	schedule.Gather(brokers, s.listGroupsOf, func(lists [][]string, errs []error) {
 		done(slices.Compact(slices.Sorted(slices.Values(slices.Concat(lists...)))), cmp.Or(errs...))
-	}
-
-	for i, id := range brokers {
-		s.listGroupsOf(id, func(names []string, err error) {
-			lists[i], errs[i] = names, err
-			latch.CountDown(finish)
-		})
-	}
+	})
 }
 
 func (s *Coordinator) listGroupsOf(broker BrokerID, done func([]string, error)) {

@@ -143,21 +143,15 @@ func (c *shardSet) ledPartitions() []Partition {
 // that they are incomplete, or that another partition has no coordinator.
 func collect[T any](c *shardSet, read func(*shard) []T, done func([]T, error)) {
 	unready := cmp.Or(c.s.host.CheckCurrent(), c.s.GroupsReady())
-	led := c.ledPartitions()
-	lists, errs := make([][]T, len(led)), make([]error, len(led))
-
-	latch := schedule.NewLatch(len(led) + 1)
-	finish := func() { done(slices.Concat(lists...), cmp.Or(unready, cmp.Or(errs...))) }
-	for i, p := range led {
+	schedule.Gather(c.ledPartitions(), func(p Partition, answer func([]T, error)) {
 		c.withShard(p, func(sh *shard, err error) {
-			errs[i] = err
-			if err == nil {
-				lists[i] = read(sh)
+			if err != nil {
+				answer(nil, err)
+				return
 			}
-			latch.CountDown(finish)
+			answer(read(sh), nil)
 		})
-	}
-	latch.CountDown(finish)
+	}, func(lists [][]T, errs []error) { done(slices.Concat(lists...), cmp.Or(unready, cmp.Or(errs...))) })
 }
 
 // LoadAll loads each partition of __groups that this broker leads, without waiting for a request. Loading starts the

@@ -41,54 +41,43 @@ func (s *Coordinator) OldestTransaction(p Partition, done func(*OpenTransaction,
 
 // identifyProducer asks all reachable brokers for a producer's unfinished transaction. The response is empty if none has it.
 func (s *Coordinator) identifyProducer(producer int64, done func(TransactionChecked)) {
-	brokers := s.unfencedBrokers()
-	gather(len(brokers), func(i int, answer func(TransactionChecked)) {
-		if brokers[i] == s.cfg.ID {
-			s.findProducer(producer, answer)
+	schedule.Gather(s.unfencedBrokers(), func(broker BrokerID, answer func(TransactionChecked, error)) {
+		if broker == s.cfg.ID {
+			s.findProducer(producer, func(r TransactionChecked) { answer(r, nil) })
 			return
 		}
 		request := func(id uint64) Message {
 			return TransactionCheck{ID: id, Producer: Producer{ID: producer}, Identify: true}
 		}
-		s.host.Call(0, brokers[i], request, func(m Message, _ error) {
+		s.host.Call(0, broker, request, func(m Message, err error) {
 			r, _ := m.(TransactionChecked)
-			answer(r)
+			answer(r, err)
 		})
-	}, done)
+	}, func(answers []TransactionChecked, _ []error) { done(namedAnswer(answers)) })
 }
 
 // findProducer looks for a producer's unfinished transaction among those that this broker coordinates.
 func (s *Coordinator) findProducer(producer int64, done func(TransactionChecked)) {
-	led := s.shards.ledPartitions()
-	gather(len(led), func(i int, answer func(TransactionChecked)) {
-		s.shards.withShard(led[i], func(sh *shard, err error) {
+	schedule.Gather(s.shards.ledPartitions(), func(p Partition, answer func(TransactionChecked, error)) {
+		s.shards.withShard(p, func(sh *shard, err error) {
 			if err != nil {
-				answer(TransactionChecked{})
+				answer(TransactionChecked{}, err)
 				return
 			}
 			for id, x := range sh.producers {
 				if t := x.current; t.Producer.ID == producer && (t.State == transaction.Ongoing || t.Ending()) {
-					answer(TransactionChecked{Transactional: id, Began: t.Began})
+					answer(TransactionChecked{Transactional: id, Began: t.Began}, nil)
 					return
 				}
 			}
-			answer(TransactionChecked{})
+			answer(TransactionChecked{}, nil)
 		})
-	}, done)
+	}, func(answers []TransactionChecked, _ []error) { done(namedAnswer(answers)) })
 }
 
-// gather runs n lookups, and passes done a response that names a transaction, if there is one.
-func gather(n int, lookup func(i int, answer func(TransactionChecked)), done func(TransactionChecked)) {
-	answers := make([]TransactionChecked, n+1)
-	latch := schedule.NewLatch(n + 1)
-	finish := func() {
-		done(slices.MaxFunc(answers, func(a, b TransactionChecked) int { return cmp.Compare(a.Transactional, b.Transactional) }))
-	}
-	for i := range n {
-		lookup(i, func(r TransactionChecked) {
-			answers[i] = r
-			latch.CountDown(finish)
-		})
-	}
-	latch.CountDown(finish)
+// namedAnswer returns an answer that names a transaction, if there is one.
+func namedAnswer(answers []TransactionChecked) TransactionChecked {
+	return slices.MaxFunc(append(answers, TransactionChecked{}), func(a, b TransactionChecked) int {
+		return cmp.Compare(a.Transactional, b.Transactional)
+	})
 }
