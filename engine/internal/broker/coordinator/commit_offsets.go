@@ -25,37 +25,25 @@ func (s *Coordinator) SetOffsets(
 		done(fault.BadRequest("commit request contains no offsets"))
 		return
 	}
-	s.shards.withGroupShard(name, func(sh *shard, err error) {
-		if err != nil {
-			done(err)
+	s.enqueueInGroup(name, done, func(h *hostedGroup) {
+		state, _, members := h.currentMembership()
+		if n := len(members); n > 0 && state != group.Empty {
+			done(fault.BadRequest("group %q has %d members, which commit their own offsets; stop them first", name, n))
 			return
 		}
-		h, err := sh.admitGroup(name)
-		if err != nil {
-			done(err)
-			return
-		}
-		h.enqueue(queuedOp{fail: done, run: func() {
-			state, _, members := h.currentMembership()
-			if n := len(members); n > 0 && state != group.Empty {
-				done(fault.BadRequest("group %q has %d members, which commit their own offsets; stop them first", name, n))
+		h.withLogEnds(offsets, func(ends map[Partition]int64) {
+			if h.sh.closeErr != nil {
+				done(s.host.Fail(h.sh.closeErr))
 				return
 			}
-			h.withLogEnds(offsets, func(ends map[Partition]int64) {
-				if sh.closeErr != nil {
-					done(s.host.Fail(sh.closeErr))
-					return
-				}
-				if err := h.validateCommit(offsets, epochs, ends, allowRewind); err != nil {
-					done(s.host.Fail(err))
-					return
-				}
-				h.nextID++
-				h.replies[h.nextID] = func(r group.Reply) { done(r.Err) }
-				h.applyOutput(group.Output{Commits: maps.Clone(offsets), Replies: []group.Reply{{ID: h.nextID}}})
-			})
-		}})
-		sh.removeIfUnused(h)
+			if err := h.validateCommit(offsets, epochs, ends, allowRewind); err != nil {
+				done(s.host.Fail(err))
+				return
+			}
+			h.nextID++
+			h.replies[h.nextID] = func(r group.Reply) { done(r.Err) }
+			h.applyOutput(group.Output{Commits: maps.Clone(offsets), Replies: []group.Reply{{ID: h.nextID}}})
+		})
 	})
 }
 

@@ -14,7 +14,7 @@ import (
 type hostedGroup struct {
 	opQueue
 	name      string
-	machine   groupMachine
+	machine   group.Machine
 	committed map[Partition]committedOffset
 	storing   map[Partition]committedOffset // offsets whose write is in flight
 	stored    bool                          // __groups has records of this group
@@ -24,7 +24,7 @@ type hostedGroup struct {
 	logged generations // the group's generations as of the last rebalance log message; prevents duplicate messages
 
 	nextID  uint64
-	replies map[uint64]groupReply
+	replies map[uint64]func(group.Reply)
 
 	membership     membershipQueue
 	classic        *group.Classic // state of the classic protocol
@@ -44,7 +44,7 @@ type hostedGroup struct {
 // close fails all pending requests and stops the timers.
 func (h *hostedGroup) close(err error) {
 	for _, id := range slices.Sorted(maps.Keys(h.replies)) {
-		h.reply(groupOutcome{ID: id, Err: err})
+		h.reply(group.Reply{ID: id, Err: err})
 	}
 	h.failAll(err)
 	h.membership.failAll(err)
@@ -55,6 +55,18 @@ func (h *hostedGroup) close(err error) {
 // withGroup looks up a group, or creates it if createIfMissing is set, and calls f with it on the group's event loop.
 func (s *Coordinator) withGroup(name string, createIfMissing bool, f func(h *hostedGroup, err error)) {
 	s.shards.withGroupShard(name, s.groupCallback(name, createIfMissing, f))
+}
+
+// enqueueInGroup calls f with the named group, after the group's earlier requests have completed. It
+// creates a missing group.
+func (s *Coordinator) enqueueInGroup(name string, fail func(error), f func(h *hostedGroup)) {
+	s.withGroup(name, true, func(h *hostedGroup, err error) {
+		if err != nil {
+			fail(err)
+			return
+		}
+		h.enqueue(queuedOp{fail: fail, run: func() { f(h) }})
+	})
 }
 
 // groupCallback returns a callback that looks up the named group in its shard and passes it to f. If the group does not

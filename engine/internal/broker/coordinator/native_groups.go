@@ -13,12 +13,6 @@ import (
 
 // This file serves consumer groups that use Logbook's own (native) protocol instead of Kafka's.
 
-type (
-	groupMachine = group.Machine
-	groupOutcome = group.Reply
-	groupReply   = func(group.Reply)
-)
-
 // GroupReply is the response to a group member's request in Logbook's own protocol.
 type GroupReply struct {
 	Member     string
@@ -104,7 +98,7 @@ func (s *Coordinator) Group(name string, r group.Request, done func(GroupReply, 
 }
 
 // handleRequest refreshes the partition counts if necessary, and passes the request to the state machine.
-func (h *hostedGroup) handleRequest(r group.Request, reply groupReply) {
+func (h *hostedGroup) handleRequest(r group.Request, reply func(group.Reply)) {
 	var counts map[string]int
 	if len(r.Topics) > 0 {
 		var err error
@@ -149,11 +143,11 @@ func (h *hostedGroup) changedCounts() map[string]int {
 	return counts
 }
 
-func (h *hostedGroup) step(r group.Request, reply groupReply) {
+func (h *hostedGroup) step(r group.Request, reply func(group.Reply)) {
 	h.withLogEnds(r.Offsets, func(ends map[Partition]int64) { h.stepAt(r, ends, reply) })
 }
 
-func (h *hostedGroup) stepAt(r group.Request, ends map[Partition]int64, reply groupReply) {
+func (h *hostedGroup) stepAt(r group.Request, ends map[Partition]int64, reply func(group.Reply)) {
 	if h.sh.closeErr != nil {
 		reply(group.Reply{Err: h.sh.closeErr})
 		return

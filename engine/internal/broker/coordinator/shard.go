@@ -192,7 +192,7 @@ func (sh *shard) ensureGroup(name string) *hostedGroup {
 	if h == nil {
 		h = &hostedGroup{
 			sh: sh, membership: membershipQueue{opQueue: opQueue{sh: sh}}, name: name, machine: sh.s.cfg.NewGroup(name, nil),
-			committed: map[Partition]committedOffset{}, pending: map[int64]map[Partition]committedOffset{}, replies: map[uint64]groupReply{},
+			committed: map[Partition]committedOffset{}, pending: map[int64]map[Partition]committedOffset{}, replies: map[uint64]func(group.Reply){},
 			consumer: group.NewConsumer(sh.s.cfg.Consumers), share: group.NewShare(),
 			classic: group.NewClassic(sh.s.cfg.InitialRebalanceDelay), classicReplies: map[uint64]func(group.ClassicReply){},
 		}

@@ -15,27 +15,21 @@ var ErrSharedElsewhere = fault.New(failure.Unavailable, fault.InvalidRecordState
 //
 // Errors: ErrGroupNotEmpty, ErrOtherProtocol, NotCoordinator, BadRequest, Unavailable.
 func (s *Coordinator) SetShared(name string, offsets map[Partition]int64, done func(error)) {
-	s.withGroup(name, true, func(h *hostedGroup, err error) {
-		if err != nil {
+	s.enqueueInGroup(name, done, func(h *hostedGroup) {
+		err := h.checkProtocol(shareProtocol)
+		if err == nil && !h.share.Idle() {
+			err = ErrGroupNotEmpty
+		}
+		if err != nil || len(offsets) == 0 {
 			done(err)
 			return
 		}
-		h.enqueue(queuedOp{fail: done, run: func() {
-			err := h.checkProtocol(shareProtocol)
-			if err == nil && !h.share.Idle() {
-				err = ErrGroupNotEmpty
-			}
-			if err != nil || len(offsets) == 0 {
-				done(err)
-				return
-			}
-			h.shared = true
-			states := map[Partition]OffsetAndMetadata{}
-			for p, offset := range offsets {
-				states[p] = OffsetAndMetadata{Offset: offset, Note: OffsetMetadata{LeaderEpoch: -1, Version: max(h.committed[p].Note.Version+1, s.now().UnixNano())}}
-			}
-			h.storeOffsets(states, done)
-		}})
+		h.shared = true
+		states := map[Partition]OffsetAndMetadata{}
+		for p, offset := range offsets {
+			states[p] = OffsetAndMetadata{Offset: offset, Note: OffsetMetadata{LeaderEpoch: -1, Version: max(h.committed[p].Note.Version+1, s.now().UnixNano())}}
+		}
+		h.storeOffsets(states, done)
 	})
 }
 
@@ -57,29 +51,23 @@ func (s *Coordinator) SharedState(q ShareStateRequest, done func(ShareStateRespo
 // handleShareState executes a ShareStateRequest on the coordinator.
 func (s *Coordinator) handleShareState(q ShareStateRequest, done func(ShareStateResponse, error)) {
 	fail := func(err error) { done(ShareStateResponse{}, err) }
-	s.withGroup(q.Group, true, func(h *hostedGroup, err error) {
-		if err != nil {
-			fail(err)
-			return
+	s.enqueueInGroup(q.Group, fail, func(h *hostedGroup) {
+		r := ShareStateResponse{Version: -1}
+		if at, ok := h.lookupOffset(q.Partition); ok {
+			r.State, r.Version = at.OffsetAndMetadata, at.Note.Version
 		}
-		h.enqueue(queuedOp{fail: fail, run: func() {
-			r := ShareStateResponse{Version: -1}
-			if at, ok := h.lookupOffset(q.Partition); ok {
-				r.State, r.Version = at.OffsetAndMetadata, at.Note.Version
-			}
-			err := h.checkProtocol(shareProtocol)
-			switch {
-			case err != nil:
-				fail(err)
-			case q.Next == nil:
-				done(r, nil)
-			case q.Next.Note.Version == r.Version:
-				done(r, nil) // this version is already stored, so the request is a retry and succeeds without a write
-			case q.Was != r.Version:
-				fail(ErrSharedElsewhere)
-			default:
-				h.storeOffsets(map[Partition]OffsetAndMetadata{q.Partition: *q.Next}, func(err error) { done(r, err) })
-			}
-		}})
+		err := h.checkProtocol(shareProtocol)
+		switch {
+		case err != nil:
+			fail(err)
+		case q.Next == nil:
+			done(r, nil)
+		case q.Next.Note.Version == r.Version:
+			done(r, nil) // this version is already stored, so the request is a retry and succeeds without a write
+		case q.Was != r.Version:
+			fail(ErrSharedElsewhere)
+		default:
+			h.storeOffsets(map[Partition]OffsetAndMetadata{q.Partition: *q.Next}, func(err error) { done(r, err) })
+		}
 	})
 }
