@@ -117,15 +117,9 @@ func New(opt Options) (*Client, error) {
 		}
 		opt.Brokers[i] = b
 	}
-	if opt.Timeout == 0 {
-		opt.Timeout = 10 * time.Second
-	}
-	if opt.Patience == 0 {
-		opt.Patience = 30 * time.Second
-	}
-	if opt.Name == "" {
-		opt.Name = "logbook go client"
-	}
+	opt.Timeout = cmp.Or(opt.Timeout, 10*time.Second)
+	opt.Patience = cmp.Or(opt.Patience, 30*time.Second)
+	opt.Name = cmp.Or(opt.Name, "logbook go client")
 	c := &Client{
 		opt: opt, conns: map[string]*wire.Conn{}, dialing: map[string]chan struct{}{}, brokers: slices.Clone(opt.Brokers),
 		leaders: map[wire.TopicPartition]leader{}, topics: map[string]cachedTopic{}, coords: map[string]string{}, epochs: map[wire.TopicPartition]int32{},

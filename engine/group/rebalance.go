@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -52,12 +53,8 @@ func (g *Group) countOtherMembers(r Request) int {
 }
 
 func (r *Request) checkJoin() error {
-	if r.SessionTimeout == 0 {
-		r.SessionTimeout = DefaultSessionTimeout
-	}
-	if r.RebalanceTimeout == 0 {
-		r.RebalanceTimeout = r.SessionTimeout
-	}
+	r.SessionTimeout = cmp.Or(r.SessionTimeout, DefaultSessionTimeout)
+	r.RebalanceTimeout = cmp.Or(r.RebalanceTimeout, r.SessionTimeout)
 	switch {
 	case r.SessionTimeout < MinSessionTimeout || r.SessionTimeout > MaxSessionTimeout:
 		return &TimeoutError{What: "session", Wanted: r.SessionTimeout, Min: MinSessionTimeout, Max: MaxSessionTimeout}

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"slices"
@@ -104,10 +105,7 @@ func toWireOffsets(all map[service.Partition]int64, wanted []wire.TopicPartition
 func toWireStatus(st service.PartitionStatus) wire.StatusReply {
 	out := wire.StatusReply{Leader: wire.BrokerID(st.Leader), LeaderEpoch: st.LeaderEpoch, ISR: toWireIDs(st.ISR), HighWatermark: st.HighWatermark}
 	for _, r := range st.Replicas {
-		role := string(r.Report.Role)
-		if role == "" {
-			role = "unknown"
-		}
+		role := cmp.Or(string(r.Report.Role), "unknown")
 		out.Replicas = append(out.Replicas, wire.ReplicaStatus{
 			Broker: wire.BrokerID(r.Broker), Role: role, InSync: r.InSync, Known: r.Known, LogStartOffset: r.Report.LogStartOffset, LogEndOffset: r.Report.LogEndOffset,
 			Lag: r.Lag, HasLag: r.HasLag, Problem: r.Report.Problem,

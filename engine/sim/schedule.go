@@ -73,21 +73,11 @@ type Config struct {
 }
 
 func (c Config) withDefaults() (Config, replica.Acks, error) {
-	if c.Brokers == 0 {
-		c.Brokers = 3
-	}
-	if c.Controller == "" {
-		c.Controller = "manual"
-	}
-	if c.Acks == "" {
-		c.Acks = "quorum"
-	}
-	if c.MinInSync == 0 {
-		c.MinInSync = 2
-	}
-	if c.Length == 0 {
-		c.Length = 20 * time.Second
-	}
+	c.Brokers = cmp.Or(c.Brokers, 3)
+	c.Controller = cmp.Or(c.Controller, "manual")
+	c.Acks = cmp.Or(c.Acks, "quorum")
+	c.MinInSync = cmp.Or(c.MinInSync, 2)
+	c.Length = cmp.Or(c.Length, 20*time.Second)
 	acks, err := replica.ParseAcks(c.Acks)
 	if err == nil {
 		_, err = controller.KindByName(c.Controller, c.Brokers)

@@ -2,6 +2,7 @@ package wire
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/binary"
@@ -84,9 +85,7 @@ func (d Dialer) Connect(ctx context.Context, address string) (*Conn, error) {
 		return nil, err
 	}
 	c := &Conn{net: nc, maxFrame: d.MaxFrame, pending: map[uint64]chan Envelope{}, done: make(chan struct{})}
-	if c.maxFrame == 0 {
-		c.maxFrame = 8 * DefaultMaxFrame
-	}
+	c.maxFrame = cmp.Or(c.maxFrame, 8*DefaultMaxFrame)
 	c.lastRead.Store(int64(time.Since(clockBase)))
 	go c.readLoop()
 	if d.Silent {

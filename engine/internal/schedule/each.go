@@ -1,6 +1,7 @@
 package schedule
 
 import (
+	"cmp"
 	"sync"
 	"sync/atomic"
 )
@@ -22,10 +23,5 @@ func Each(n, limit int, fn func(i int) error) error {
 		})
 	}
 	work.Wait()
-	for _, err := range errs {
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	return cmp.Or(errs...)
 }

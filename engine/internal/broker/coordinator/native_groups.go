@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"sync/atomic"
@@ -28,9 +29,7 @@ type GroupReply struct {
 // It fails with the same errors as [Coordinator.Group].
 func (s *Coordinator) Join(name string, r group.Request, done func(GroupReply, error)) (cancel func()) {
 	r.Kind = group.Join
-	if r.SessionTimeout == 0 {
-		r.SessionTimeout = group.DefaultSessionTimeout
-	}
+	r.SessionTimeout = cmp.Or(r.SessionTimeout, group.DefaultSessionTimeout)
 	fresh := r.Member == ""
 	if !fresh {
 		r.NewMember = ""

@@ -3,6 +3,7 @@ package kafka
 import (
 	"cmp"
 	"errors"
+	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -266,9 +267,7 @@ func (c *conn) fetchOffsets(name string, wanted []service.Partition, all, requir
 		})
 	})
 	if all {
-		for p := range offsets {
-			wanted = append(wanted, p)
-		}
+		wanted = slices.AppendSeq(wanted, maps.Keys(offsets))
 		slices.SortFunc(wanted, service.Partition.Compare)
 	}
 

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -96,9 +97,7 @@ func (c *conn) handleListGroups(q *kmsg.ListGroupsRequest) *kmsg.ListGroupsRespo
 		rg := kmsg.NewListGroupsResponseGroup()
 		rg.GroupType = g.Type
 		rg.Group, rg.ProtocolType, rg.GroupState = g.Name, g.ProtocolType, state
-		if rg.ProtocolType == "" {
-			rg.ProtocolType = "consumer"
-		}
+		rg.ProtocolType = cmp.Or(rg.ProtocolType, "consumer")
 		r.Groups = append(r.Groups, rg)
 	}
 	return r

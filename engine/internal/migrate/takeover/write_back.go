@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"time"
 
@@ -117,10 +118,7 @@ func (w backWriter) saveShareGroups(ctx context.Context, s *service.Service, isS
 }
 
 func allNames(inKafka []string, own map[string]bool) []string {
-	names := slices.Clone(inKafka)
-	for name := range own {
-		names = append(names, name)
-	}
+	names := slices.AppendSeq(slices.Clone(inKafka), maps.Keys(own))
 	slices.Sort(names)
 	return slices.Compact(names)
 }
