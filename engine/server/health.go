@@ -9,6 +9,7 @@ import (
 
 	"logbook/engine/commitlog"
 	"logbook/engine/internal/fault"
+	"logbook/engine/internal/schedule"
 	"logbook/engine/node"
 	"logbook/engine/replica"
 	"logbook/engine/service"
@@ -109,9 +110,7 @@ func (b *Server) checkCaughtUp() bool {
 // awaitCaughtUp notices the moment at which the broker catches up, whether or not a probe asks then.
 func (b *Server) awaitCaughtUp() {
 	for !b.checkCaughtUp() {
-		select {
-		case <-time.After(250 * time.Millisecond):
-		case <-b.ctx.Done():
+		if schedule.Sleep(b.ctx, 250*time.Millisecond) != nil {
 			return
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"logbook/engine/internal/broker/peer"
+	"logbook/engine/internal/schedule"
 	"logbook/engine/replica"
 	"logbook/engine/service"
 	"logbook/engine/wire"
@@ -125,10 +126,7 @@ func (l *link) run() {
 			l.b.outboundRejections.record(l.b, l.peer, "cannot connect to peer; check its address, certificate and token", err)
 		}
 		l.b.cfg.Logger.Debug("peer is unreachable", "peer", l.peer, "address", l.currentAddress(), "error", err)
-		select {
-		case <-l.b.ctx.Done():
-		case <-time.After(l.b.cfg.HealthEvery / 2):
-		}
+		_ = schedule.Sleep(l.b.ctx, l.b.cfg.HealthEvery/2)
 	}
 }
 

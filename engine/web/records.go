@@ -14,6 +14,7 @@ import (
 
 	"logbook/engine/client"
 	"logbook/engine/internal/clients/query"
+	"logbook/engine/internal/schedule"
 	"logbook/engine/internal/stall"
 	"logbook/engine/replica"
 	"logbook/engine/service"
@@ -367,9 +368,7 @@ func (a *api) awaitLeader(ctx context.Context, p stream.Partition) error {
 			return nil
 		}
 
-		select {
-		case <-time.After(topicCheckInterval):
-		case <-ctx.Done():
+		if schedule.Sleep(ctx, topicCheckInterval) != nil {
 			err := huma.Error503ServiceUnavailable(fmt.Sprintf("%v has no leader, so the record was not stored; try again", p))
 			return huma.ErrorWithHeaders(err, http.Header{"Retry-After": {"3"}})
 		}

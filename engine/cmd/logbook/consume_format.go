@@ -139,7 +139,7 @@ func (c *consumeCmd) write(r *query.Record) error {
 	case c.format == "jsonl":
 		line = query.AppendJSONLine(line, c.columns, r)
 	default:
-		printed := toWire(c.printedForm(r))
+		printed := wire.FromRecord(c.printedForm(r))
 		for _, w := range c.tokens {
 			line = w(line, c.encoding, r.Topic, r.Partition, &printed)
 		}
@@ -172,17 +172,9 @@ func withDecoded(r *query.Record) any {
 		DecodedKey   json.RawMessage `json:"decoded_key,omitempty"`
 		DecodedValue json.RawMessage `json:"decoded_value,omitempty"`
 		DecodeError  string          `json:"decode_error,omitempty"`
-	}{Record: recordjson.New(r.Topic, r.Partition, toWire(r.Record)), DecodedKey: r.DecodedKey, DecodedValue: r.DecodedValue}
+	}{Record: recordjson.New(r.Topic, r.Partition, wire.FromRecord(r.Record)), DecodedKey: r.DecodedKey, DecodedValue: r.DecodedValue}
 	if r.Err != nil {
 		out.DecodeError = r.Err.Error()
-	}
-	return out
-}
-
-func toWire(r record.Record) wire.Record {
-	out := wire.Record{Offset: r.Offset, Timestamp: new(r.Timestamp.UnixMilli()), Key: r.Key, Value: r.Value}
-	for _, h := range r.Headers {
-		out.Headers = append(out.Headers, wire.Header{Key: h.Key, Value: h.Value})
 	}
 	return out
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"logbook/engine/controller"
+	"logbook/engine/internal/schedule"
 	"logbook/engine/metadata"
 	"logbook/engine/service"
 )
@@ -96,12 +97,7 @@ func (c *conn) throttleNewConn(host string) {
 // waitThrottle blocks until the throttle time has passed or the server begins to shut down.
 func (c *conn) waitThrottle() {
 	if left := time.Until(c.throttledUntil); left > 0 {
-		t := time.NewTimer(left)
-		defer t.Stop()
-		select {
-		case <-t.C:
-		case <-c.f.drain.Done():
-		}
+		_ = schedule.Sleep(c.f.drain, left)
 	}
 }
 

@@ -19,13 +19,10 @@ import (
 
 // SaveTopics appends the topic changes in image to Kafka's metadata log: creations, deletions, added partitions and
 // settings, also those of groups. It fails if Kafka's files cannot be opened or written.
-func (k *WriteBack) SaveTopics(image *metadata.Image) error {
-	return k.SaveTopicsAndRetention(image, nil)
-}
-
-// SaveTopicsAndRetention is like SaveTopics, and also saves the retention that topics inherit from the broker, so that
+//
+// Unless effective is nil, it also saves the retention that topics inherit from the broker, so that
 // Kafka does not apply its own. effective returns a topic's settings with their sources.
-func (k *WriteBack) SaveTopicsAndRetention(image *metadata.Image, effective func(*metadata.Topic) []topic.EffectiveSetting) error {
+func (k *WriteBack) SaveTopics(image *metadata.Image, effective func(*metadata.Topic) []topic.EffectiveSetting) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if image == k.saved {

@@ -42,7 +42,7 @@ func TestSaveTopics(t *testing.T) {
 	image, err = image.Apply(records...)
 	require.NoError(t, err)
 	for range 2 { // the second call is a no-op
-		require.NoError(t, files.WriteBack.SaveTopics(image))
+		require.NoError(t, files.WriteBack.SaveTopics(image, nil))
 	}
 	require.NoError(t, lock.Close())
 	d, err = kafkadir.Read(dir)

@@ -32,7 +32,7 @@ func (w backWriter) save(ctx context.Context, s *service.Service) error {
 	effective := func(t *metadata.Topic) []topic.EffectiveSetting {
 		return slices.DeleteFunc(w.markChosen(s.EffectiveSettingsOf(t)), w.isKafkaDefault)
 	}
-	if err := w.writeBack.SaveTopicsAndRetention(s.Image(), effective); err != nil {
+	if err := w.writeBack.SaveTopics(s.Image(), effective); err != nil {
 		return err
 	}
 
