@@ -74,14 +74,7 @@ func (c *Cluster) replicaStatus(p Partition, id BrokerID) (replica.Status, error
 // Errors: *node.ReplicaDivergenceError, *BrokerDownError, *node.NoReplicaError, *node.CorruptReplicaError,
 // *node.MissingReplicaError, and storage errors.
 func (c *Cluster) CatchUp(ctx context.Context, p Partition, follower BrokerID) error {
-	if err := c.checkChange(ctx); err != nil {
-		return err
-	}
-	n, err := c.follower(p, follower)
-	if err != nil {
-		return err
-	}
-	return n.CommandAndWait(ctx, p, (*node.Node).CatchUp)
+	return c.commandFollower(ctx, p, follower, (*node.Node).CatchUp)
 }
 
 // Recover returns a replica to the ISR after a failover removed it. It first truncates any divergent records, then
@@ -89,22 +82,24 @@ func (c *Cluster) CatchUp(ctx context.Context, p Partition, follower BrokerID) e
 //
 // It returns the same errors as Cluster.CatchUp, except that a divergent log is repaired instead of reported.
 func (c *Cluster) Recover(ctx context.Context, p Partition, id BrokerID) error {
+	return c.commandFollower(ctx, p, id, (*node.Node).Recover)
+}
+
+// commandFollower runs a command on a follower of p. It fails if that broker or p's leader is down.
+func (c *Cluster) commandFollower(
+	ctx context.Context, p Partition, id BrokerID, command func(*node.Node, Partition, func(error)),
+) error {
 	if err := c.checkChange(ctx); err != nil {
 		return err
 	}
-	n, err := c.follower(p, id)
+	if _, err := c.leader(p); err != nil {
+		return err
+	}
+	n, err := c.Node(id)
 	if err != nil {
 		return err
 	}
-	return n.CommandAndWait(ctx, p, (*node.Node).Recover)
-}
-
-// follower returns the broker with the given id. It fails if that broker or p's leader is down.
-func (c *Cluster) follower(p Partition, id BrokerID) (*node.Node, error) {
-	if _, err := c.leader(p); err != nil {
-		return nil, err
-	}
-	return c.Node(id)
+	return n.CommandAndWait(ctx, p, command)
 }
 
 // Failover elects a new leader for a partition whose leader is down; see controller.Manual.Failover.
