@@ -145,10 +145,11 @@ func (c *conn) handleConsumerGroupDescribe(q *kmsg.ConsumerGroupDescribeRequest)
 			rm := kmsg.NewConsumerGroupDescribeResponseGroupMember()
 			rm.MemberID, rm.MemberEpoch, rm.ClientID, rm.ClientHost, rm.SubscribedTopics = m.ID, m.Epoch, m.ClientID, m.ClientHost, m.Topics
 			rm.SubscribedTopicRegex = &m.Pattern
-			for text, to := range map[string]**string{m.Instance: &rm.InstanceID, m.Rack: &rm.RackID} {
-				if text != "" {
-					*to = &text
-				}
+			if m.Instance != "" {
+				rm.InstanceID = &m.Instance
+			}
+			if m.Rack != "" {
+				rm.RackID = &m.Rack
 			}
 			rm.Assignment, rm.TargetAssignment = toAssignment(image, m.Assigned), toAssignment(image, m.Target)
 			if q.Version >= 1 {

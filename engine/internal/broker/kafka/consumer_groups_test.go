@@ -162,3 +162,20 @@ func TestEmptyGroups(t *testing.T) {
 		}
 	}
 }
+
+func TestDescribedMemberHasTheSameInstanceAndRack(t *testing.T) {
+	t.Parallel()
+	b := start(t, nil)
+	p := b.client()
+	require.NoError(t, p.ProduceSync(testContext(t), &kgo.Record{Topic: "flights"}).FirstErr())
+	member := b.client(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("flights"), kgo.ServerSideBalancer(),
+		kgo.Balancers(kgo.StickyBalancer()), kgo.InstanceID("east"), kgo.Rack("east"))
+	read(t, member, 1)
+
+	q := &kmsg.ConsumerGroupDescribeRequest{Groups: []string{"g"}}
+	r, err := q.RequestWith(testContext(t), p)
+	require.NoError(t, err)
+	require.Len(t, r.Groups[0].Members, 1)
+	assert.Equal(t, new("east"), r.Groups[0].Members[0].InstanceID)
+	assert.Equal(t, new("east"), r.Groups[0].Members[0].RackID)
+}
