@@ -78,7 +78,6 @@ func (s *structSet) table(t reflect.Type) string {
 	var b strings.Builder
 	b.WriteString("| field | type | |\n| --- | --- | --- |\n")
 	for f := range t.Fields() {
-		f := f
 		name, rest, _ := strings.Cut(f.Tag.Get("json"), ",")
 		if name == "-" {
 			continue

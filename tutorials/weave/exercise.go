@@ -120,9 +120,9 @@ func (e *exercise) source(own []*cells.Declaration) ([]byte, error) {
 	}
 
 	var header strings.Builder
-	header.WriteString(fmt.Sprintf("// Package exercise has your answer to %q in %s.\n"+
+	fmt.Fprintf(&header, "// Package exercise has your answer to %q in %s.\n"+
 		"// Replace the panic with your code, and run this in the project directory:\n//\n//\tgo test -v %s\n",
-		e.stub.heading, e.file, dir))
+		e.stub.heading, e.file, dir)
 	for _, i := range cells.Imports(e.solution.syntax.File) {
 		if strings.HasPrefix(i.Path, nbtest.ModulePath()+"/") {
 			fmt.Fprintf(&header, "//\n// To use package %s, import %s.\n", i.Identifier(), i)
