@@ -1,3 +1,3 @@
 """The client version, which matches the broker release."""
 
-VERSION = "1.7.0-dev"
+VERSION = "1.7.0"
