@@ -65,10 +65,11 @@ func (t *copyJob) copyGroupSettings(ctx context.Context, groups sourceGroups) er
 // selects reports whether a group belongs to the copy. One that has not started yet has no topics,
 // so only a copy of all topics includes it.
 func (t *copyJob) selects(group string, groups sourceGroups) bool {
-	if len(t.opt.Groups) > 0 {
-		return slices.Contains(t.opt.Groups, group)
+	if !t.opt.includesGroup(group) {
+		return false
 	}
-	return len(t.opt.Topics) == 0 || groups.consumers[group] != nil || groups.shares[group] != nil
+	return len(t.opt.Groups) > 0 || len(t.opt.Topics) == 0 ||
+		groups.consumers[group] != nil || groups.shares[group] != nil
 }
 
 func (t *copyJob) warnOfOwnSettings(group string, source, target topic.Settings) {

@@ -67,6 +67,7 @@ func TestOnlySelectedGroupsGetTheirSettings(t *testing.T) {
 		{mirror.Options{Topics: []string{"jobs"}}, "workers"},
 		{mirror.Options{Groups: []string{"workers"}}, "workers"},
 		{mirror.Options{SkipShareGroups: true}, "not started"},
+		{mirror.Options{SkipGroups: []string{"workers"}}, "not started"},
 	} {
 		to := directory(t)
 		_, err := mirror.Copy(t.Context(), from.Client, to.Client, c.opt)

@@ -31,10 +31,10 @@ func (t *copyJob) checkLeftovers(ctx context.Context, tc *topicCopy) error {
 
 	var errs []error
 	for _, group := range t.leftovers[tc.name] {
-		errs = append(errs, fmt.Errorf("group %q has offsets in the target that it lacks in the source; "+
-			"if it reads the target, keep them, by naming only other groups with --group; "+
+		errs = append(errs, fmt.Errorf("group %[1]q has offsets in the target that it lacks in the source; "+
+			"if it reads the target, keep them with `--skip-group %[2]s`; "+
 			"if the source has deleted them, they would make it skip records, so "+
-			"run `logbook group delete-offsets %s %s` with the target's address as -b, and copy again",
+			"run `logbook group delete-offsets %[2]s %[3]s` with the target's address as -b, and copy again",
 			group, shell.Quote(group), tc.name))
 	}
 	return errors.Join(errs...)
@@ -54,7 +54,7 @@ func (t *copyJob) findLeftovers(ctx context.Context) (map[string][]string, error
 
 	names := slices.DeleteFunc(slices.Clone(target.all), func(name string) bool {
 		skipped := t.opt.SkipShareGroups && (source.isShare(name) || target.isShare(name))
-		return skipped || len(t.opt.Groups) > 0 && !slices.Contains(t.opt.Groups, name)
+		return skipped || !t.opt.includesGroup(name)
 	})
 	topics := make([][]string, len(names))
 	err = schedule.Each(len(names), groupConcurrency, func(i int) error {

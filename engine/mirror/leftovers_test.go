@@ -52,3 +52,34 @@ func TestOffsetsThatTheSourceHasDeleted(t *testing.T) {
 		}
 	}
 }
+
+func TestSkippedGroupKeepsItsOffsetsInTheTarget(t *testing.T) {
+	t.Parallel()
+	a, b := stream.Partition{Topic: "a"}, stream.Partition{Topic: "b"}
+	for _, kind := range []string{"consumer", "share"} {
+		t.Run(kind, func(t *testing.T) {
+			ctx, from, to := t.Context(), directory(t), directory(t)
+			createTopic(t, from.Client, "a", nil, record.Record{})
+			createTopic(t, from.Client, "b", nil, record.Record{})
+			_, err := mirror.Copy(ctx, from.Client, to.Client, mirror.Options{})
+			require.NoError(t, err)
+
+			setSource, setTarget, get := from.SetOffsets, to.SetOffsets, to.Transport().Committed
+			if kind == "share" {
+				setSource, setTarget = from.Transport().SetShareOffsets, to.Transport().SetShareOffsets
+				get = to.Transport().ShareOffsets
+			}
+			kept := map[stream.Partition]int64{a: 1, b: 1}
+			require.NoError(t, setTarget(ctx, "g", kept))
+			require.NoError(t, setSource(ctx, "g", map[stream.Partition]int64{b: 0}))
+			require.NoError(t, from.SetOffsets(ctx, "other", map[stream.Partition]int64{a: 1}))
+
+			report, err := mirror.Copy(ctx, from.Client, to.Client, mirror.Options{SkipGroups: []string{"g"}})
+			require.NoError(t, err)
+			assert.Equal(t, []mirror.Offset{{Group: "other", Partition: a, From: 1, To: 1}}, report.Offsets)
+			got, err := get(ctx, "g")
+			require.NoError(t, err)
+			assert.Equal(t, kept, got)
+		})
+	}
+}

@@ -86,7 +86,7 @@ Any pause in the records can end --follow, so to migrate, take the steps in "log
 	return withRules(cmd, rules{
 		connects:    toArguments,
 		onInterrupt: copyAdvice,
-		nonEmpty:    []string{"group", "topic"},
+		nonEmpty:    []string{"group", "skip-group", "topic"},
 		conflicts:   []flagRule{credentialsInAddress},
 	})
 }
@@ -152,6 +152,7 @@ func checkTargetOutside(from, to string) error {
 func addCopyFlags(f *pflag.FlagSet, opt *mirror.Options) {
 	f.IntVar(&opt.Replication, "replication", 0, "replication factor of created topics; 0 uses the target's default")
 	f.BoolVar(&opt.DefaultSettings, "default-settings", false, "use the target's default topic settings instead of the source's")
+	f.StringArrayVar(&opt.SkipGroups, "skip-group", nil, "group to leave as it is in the target; may be repeated")
 	f.BoolVar(&opt.SkipShareGroups, "skip-share-groups", false, "leave out the share groups, whose consumers then skip their waiting records")
 	f.Var((*byteSize)(&opt.Rate), "rate", "maximum bytes per second, such as 10MB; 0 means no limit")
 }

@@ -128,6 +128,24 @@ func TestCopyOfAnUnknownGroupFails(t *testing.T) {
 	})
 }
 
+func TestCopyToATargetWithAGroupOfItsOwn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		from, to := t.TempDir(), t.TempDir()
+		mustRunCommand(t, "", "topic create t -b "+from)
+		mustRunCommand(t, "a\n", "produce t -b "+from)
+		mustRunCommand(t, "", "copy "+from+" "+to)
+		mustRunCommand(t, "", "consume t --group reports,daily -b "+to)
+		mustRunCommand(t, "b\n", "produce t -b "+from)
+
+		end := runCommand(t.Context(), nil, io.Discard, "copy "+from+" "+to)
+		require.Contains(t, end.stderr, "`--skip-group reports,daily`")
+
+		mustRunCommand(t, "", "copy --verify --skip-group reports,daily "+from+" "+to)
+		end = runCommand(t.Context(), nil, io.Discard, "consume t --group reports,daily -b "+to)
+		assert.Equal(t, "b\n", end.stdout)
+	})
+}
+
 // noteHook calls a function for each note that a command prints.
 type noteHook func()
 

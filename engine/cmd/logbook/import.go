@@ -78,7 +78,7 @@ of sync, the rest is copied, and the exit code is 1; use logbook copy for a clus
 	return withRules(cmd, rules{
 		connects:    toArguments,
 		onInterrupt: copyAdvice,
-		nonEmpty:    []string{"offsets", "topic"},
+		nonEmpty:    []string{"offsets", "skip-group", "topic"},
 		conflicts:   []flagRule{credentialsInAddress},
 	})
 }
