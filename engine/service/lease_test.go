@@ -126,3 +126,48 @@ func TestLeaderWithFullDiskReportsNoStaleEndOffset(t *testing.T) {
 		b.disks[old].Inject(nil)
 	}
 }
+
+// An eligible replica can take over too, although the failed leader was alone in its ISR.
+func TestLeaderWithFullDiskAndAnEligibleReplicaReportsNoStaleEndOffset(t *testing.T) {
+	replicating := true
+	b := start(t, 3, func(c *service.Config) {
+		send := c.Send
+		c.Controller = "quorum"
+		c.Send = func(to service.BrokerID, m service.PeerMessage) error {
+			if _, ok := m.(service.ReplicaMessage); ok && !replicating {
+				return nil
+			}
+			return send(to, m)
+		}
+	})
+	b.runUntil("the brokers are unfenced", func() bool {
+		return b.all[1].Image().Usable(1) && b.all[1].Image().Usable(2) && b.all[1].Image().Usable(3)
+	})
+	b.createTopic("flights", 1, 3)
+	old := b.awaitLeader(flights, 1, 2, 3)
+	b.write(old, flights, "a")
+
+	replicating = false
+	b.awaitLeader(flights, old)
+	b.disks[old].Inject(diskFull(""))
+	defer b.disks[old].Inject(nil)
+	q := service.Produce{Topic: flights.Topic, Batch: b.batch("b"), Acks: new(replica.OnLeader)}
+	_, err := await(b, "a produce", func(done func(service.Produced, error)) { b.all[old].Produce(q, done) })
+	require.Error(t, err)
+
+	other := old%3 + 1
+	b.runUntil("another broker leads", func() bool {
+		return b.leader(other, flights) != old && b.leader(other, flights) != replica.None
+	})
+	replicating = true
+	b.write(b.leader(other, flights), flights, "b")
+
+	offset, err := await(b, "an offset", func(done func(int64, error)) {
+		b.all[old].ListOffset(flights, service.Latest, time.Time{}, func(offset int64, _ node.PartitionState, err error) {
+			done(offset, err)
+		})
+	})
+	assert.Error(t, err, "the old leader reports offset %d, but the log ends at 2", offset)
+	beyond := b.fetch(old, service.Fetch{Partitions: []service.FetchPartition{{Partition: flights, Offset: 2, MaxBytes: 100}}})
+	assert.Contains(t, []failure.Code{failure.Unavailable, failure.NotLeader}, requireFailure(t, beyond[0].Err).Code)
+}
