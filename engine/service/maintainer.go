@@ -157,7 +157,7 @@ func (m *maintainer) maintainPartition(p Partition, set *topicconfig.Config) err
 	// note collects the errors of the steps below. It ignores PoisonedError (the log is unusable after an earlier write
 	// failure), which one bad disk could produce for thousands of logs.
 	note := func(err error) {
-		if !fault.Is[*commitlog.PoisonedError](err) {
+		if !fault.Is[*commitlog.PoisonedError](err) && !isReplicaGone(err) {
 			problems = append(problems, err)
 		}
 	}
@@ -167,6 +167,12 @@ func (m *maintainer) maintainPartition(p Partition, set *topicconfig.Config) err
 	note(m.compactPartition(p))
 	note(m.retainPartition(p))
 	return errors.Join(problems...)
+}
+
+// isReplicaGone reports whether a step failed only because its replica was deleted, moved or
+// reopened meanwhile.
+func isReplicaGone(err error) bool {
+	return fault.Is[*node.NoReplicaError](err) || errors.Is(err, commitlog.ErrClosed)
 }
 
 // rollPartition starts a new segment of a replica if its topic's settings call for one.

@@ -357,3 +357,26 @@ func TestCompactionMergesWithoutPostponingRetention(t *testing.T) {
 		})
 	}
 }
+
+func TestTopicDeletedDuringMaintenanceIsNoError(t *testing.T) {
+	var meanwhile func()
+	b := start(t, 1, func(c *service.Config) {
+		now := c.Log.Now
+		c.Log.Now = func() time.Time {
+			if f := meanwhile; f != nil {
+				meanwhile = nil
+				f()
+			}
+			return now()
+		}
+	})
+	b.createTopic("flights", 1, 1)
+	b.write(1, flights, "a")
+
+	meanwhile = func() { // the pass first reads the clock after it has found the topic
+		b.deleteTopic("flights")
+		b.advance(time.Second)
+	}
+	require.NoError(t, b.all[1].Maintain())
+	assert.Nil(t, b.all[1].Image().Topic("flights"))
+}
