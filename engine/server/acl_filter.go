@@ -26,7 +26,7 @@ func (b *Server) ClusterFor(caller access.Caller, q wire.DescribeCluster, done f
 		}
 	}
 	b.Cluster(func(r wire.ClusterReply) {
-		for _, partitions := range [][]wire.TopicPartition{r.Leaderless, r.UnderReplicated, r.UnderMinISR} {
+		for _, partitions := range [][]wire.TopicPartition{r.Leaderless, r.UnderReplicated, r.UnderMinISR, r.FailedLeaders} {
 			for i := range partitions {
 				redact(&partitions[i].Topic)
 			}

@@ -335,7 +335,7 @@ func (b *Server) Cluster(done func(wire.ClusterReply)) {
 		r := wire.ClusterReply{
 			Controller: c.Controller, ControllerID: wire.BrokerID(c.Active), Broker: wire.BrokerID(b.cfg.ID), Brokers: []wire.ClusterBroker{},
 			Leaderless: toWirePartitions(c.Leaderless), UnderReplicated: toWirePartitions(c.UnderReplicated),
-			UnderMinISR: toWirePartitions(c.UnderMinISR), Moving: []wire.Move{},
+			UnderMinISR: toWirePartitions(c.UnderMinISR), FailedLeaders: toWirePartitions(c.FailedLeaders), Moving: []wire.Move{},
 		}
 		if q := c.Quorum; q != nil && q.Formed {
 			r.Cluster, r.Term, r.Committed, r.Applied, r.Unclean = q.Cluster.String(), int64(q.Term), int64(q.Committed), int64(q.Applied), int64(q.UncleanElections)

@@ -514,6 +514,7 @@ type ClusterReply struct {
 	Leaderless      []TopicPartition `json:"leaderless" doc:"partitions without a leader"`
 	UnderReplicated []TopicPartition `json:"under_replicated" doc:"partitions with a replica that is not in sync"`
 	UnderMinISR     []TopicPartition `json:"under_min_isr" doc:"partitions below min.insync.replicas, which reject writes with acks quorum or all"`
+	FailedLeaders   []TopicPartition `json:"failed_leaders,omitempty" doc:"partitions whose leader is corrupt or has a disk error, and has no successor"`
 	Moving          []Move           `json:"moving" doc:"partitions that are being moved"`
 	Storage         *BrokerStorage   `json:"storage,omitempty" doc:"the responding broker's storage, if requested"`
 }

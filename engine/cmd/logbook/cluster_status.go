@@ -111,7 +111,12 @@ func printCluster(w io.Writer, r wire.ClusterReply) {
 	for _, x := range []struct {
 		what string
 		list []wire.TopicPartition
-	}{{"without a leader", r.Leaderless}, {"below min.insync.replicas", r.UnderMinISR}, {"under-replicated", r.UnderReplicated}} {
+	}{
+		{"without a leader", r.Leaderless},
+		{"with a failed leader", r.FailedLeaders},
+		{"below min.insync.replicas", r.UnderMinISR},
+		{"under-replicated", r.UnderReplicated},
+	} {
 		if len(x.list) > 0 {
 			fmt.Fprintf(w, "%s: %s\n", x.what, formatPartitions(x.list))
 		}

@@ -40,6 +40,7 @@ export function problems(c, causes = []) {
       ),
     ...causes.map(cause => el("li", {}, el("b", {textContent: "Cause: "}), nameFullDisk(cause))),
     list(c.leaderless, "without a leader"),
+    list(c.failed_leaders || [], "with a failed leader"),
     list(c.under_min_isr, "below min.insync.replicas (writes with acks=all are rejected)"),
     list(c.under_replicated, "under-replicated"),
   ].filter(x => x);
