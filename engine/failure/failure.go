@@ -24,7 +24,7 @@ const (
 	Replication      Code = "replication"         // The record is on the leader but not on the whole ISR. It may be lost, and a retry may duplicate it.
 	NotEnough        Code = "not_enough_replicas" // The ISR is below min.insync.replicas; an earlier attempt may be stored. Start the brokers that are down.
 	Unavailable      Code = "unavailable"         // An outage, an election or a limit. Try again; a failed append may still be stored.
-	Damaged          Code = "damaged"             // The log is corrupt on this broker. See logbook cluster status and logbook repair.
+	Damaged          Code = "damaged"             // The log is corrupt on this broker. Follow "Corrupt log" in docs/runbooks.md.
 	Unauthorized     Code = "unauthorized"        // The client is not authenticated, or lacks permission. See logbook access list.
 	Rejoin           Code = "rejoin"              // Group: a rebalance is in progress, or the generation is stale. Rejoin; clients do this for you.
 	UnknownMember    Code = "unknown_member"      // Group: the member is unknown or its session expired. Join as a new member; clients do this for you.
@@ -32,7 +32,7 @@ const (
 	Regression       Code = "offset_regression"   // Group: the offset is below the committed offset.
 	Undecided        Code = "undecided"           // Group: an open transaction has pending offsets. Fetch the offsets after it commits or aborts.
 	LeaderAvailable  Code = "leader_available"    // Failover: the leader is healthy, so no election is needed.
-	NoEligible       Code = "no_eligible_replica" // Failover: no replica can lead without losing records. Start the brokers that are down.
+	NoEligible       Code = "no_eligible_replica" // Failover: no replica can lead without losing records. Follow "Lost ISR" in docs/runbooks.md.
 	Diverged         Code = "diverged"            // Two replicas have different records at the same offset. See logbook recover.
 	Internal         Code = "internal"            // An unexpected error in the broker. See the broker's log.
 )

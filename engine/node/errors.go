@@ -42,7 +42,8 @@ type MissingReplicaError struct {
 
 func (e *MissingReplicaError) Error() string {
 	return fmt.Sprintf("node: broker %d: the log of %s in %s is missing; "+
-		"if another replica leads, run `logbook recover %[4]s %[5]d --replica %[1]d`; "+
+		"if another replica leads, the quorum controller has it copied from there, "+
+		"and with another controller you run `logbook recover %[4]s %[5]d --replica %[1]d`; "+
 		"if the directory was moved, stop the broker and put it back; "+
 		"otherwise `logbook failover %[4]s %[5]d` names the next step",
 		e.Broker, e.Partition, e.Dir, e.Partition.Topic, e.Partition.ID)

@@ -165,7 +165,8 @@ func (c *Controller) lastResort(p controller.Partition, a replica.Assignment, lo
 	case corrupt >= 0 && (all[corrupt] == a.Leader || logs[best].LogEndOffset == 0):
 		return first + fmt.Sprintf("stop broker %d and run `logbook repair` on its data", all[corrupt])
 	case best != replica.None:
-		return fmt.Sprintf("run `logbook failover %s %d --unclean`", p.Topic, p.ID)
+		return fmt.Sprintf("run `logbook failover %s %d --unclean`, as in %q in docs/runbooks.md",
+			p.Topic, p.ID, "Unclean election")
 	case len(logs) < len(a.Replicas):
 		return "start those whose disks are gone with an empty data directory, and " + recreate
 	}

@@ -26,7 +26,7 @@ func TestRollbackIsDetected(t *testing.T) {
 		b := w.all[id]
 		w.runUntil("the rollback is detected", func() bool { return b.machine.Problem() != "" })
 		assert.Contains(t, b.machine.Problem(), "its disk is an old copy")
-		assert.Regexp(t, "without a leader.*move its data directory aside", b.machine.Problem())
+		assert.Regexp(t, `keep its data directory.*"Old copy of a disk"`, b.machine.Problem())
 		w.runUntil("the broker is fenced, and others lead", func() bool {
 			a := w.assignment(flights)
 			return w.active() != nil && w.active().id != id && !w.usable(id) && a.Leader != id && a.Leader != replica.None
