@@ -92,6 +92,14 @@
 // and new files are durable before the checkpoint refers to them. Open can therefore complete or discard any
 // interrupted operation. A merge of segments is committed by a rename instead; merge.go has the argument.
 //
+// # Limits of a repair
+//
+// Formats 0 and 1 have no checksums, so [Repair] gives up the records from the corruption to the next entry of the
+// index. Without such an entry, a closed segment can be repaired only in a compacted log.
+//
+// In a log that came from Apache Kafka, compaction leaves gaps between offsets. A batch's corrupt base offset goes
+// undetected if it still fits in such a gap, because Kafka's format has no checksum for it.
+//
 // # Concurrency
 //
 // Readers use an immutable view that each commit replaces, so reading frames never waits for an append's I/O. An idle
