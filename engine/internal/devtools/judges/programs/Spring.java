@@ -4,8 +4,8 @@ import org.apache.kafka.clients.consumer.*;
 import org.apache.kafka.clients.producer.*;
 import org.apache.kafka.common.serialization.*;
 import org.apache.kafka.common.TopicPartition;
-import org.apache.kafka.common.utils.AppInfoParser;
 import org.springframework.context.annotation.*;
+import org.springframework.core.io.support.PropertiesLoaderUtils;
 import org.springframework.kafka.annotation.*;
 import org.springframework.kafka.config.*;
 import org.springframework.kafka.core.*;
@@ -21,7 +21,8 @@ public class Spring {
     public static void main(String[] args) throws Exception {
         System.setProperty("kafka", args[0]);
         try (AnnotationConfigApplicationContext context = new AnnotationConfigApplicationContext(Settings.class)) {
-            System.out.println("kafka-clients " + AppInfoParser.getVersion());
+            Properties client = PropertiesLoaderUtils.loadAllProperties("kafka/kafka-version.properties");
+            System.out.println("kafka-clients " + client.getProperty("version"));
             while (System.in.read() >= 0) { }
         }
         System.exit(0);
@@ -63,7 +64,7 @@ public class Spring {
                 "session.timeout.ms", 6000, "heartbeat.interval.ms", 1000),
                 new StringDeserializer(), new StringDeserializer()));
             f.setConcurrency(2);
-            f.getContainerProperties().setTransactionManager(new KafkaTransactionManager<>(producers));
+            f.getContainerProperties().setKafkaAwareTransactionManager(new KafkaTransactionManager<>(producers));
             DeadLetterPublishingRecoverer dead = new DeadLetterPublishingRecoverer(template, (r, e) -> new TopicPartition("orders.DLT", r.partition()));
             f.setAfterRollbackProcessor(new DefaultAfterRollbackProcessor<>(dead, new FixedBackOff(10, 2), template, true));
             return f;

@@ -1,4 +1,4 @@
-"""An older Spring Kafka release copies orders in transactions and sends malformed ones to a dead-letter topic."""
+"""Spring Kafka copies orders in transactions and sends malformed ones to a dead-letter topic."""
 
 import os
 import subprocess
@@ -29,7 +29,7 @@ def run(brokers: Brokers) -> str:
         program.wait(30)
     assert_exactly_once([value for _, value in copies], good)
     assert_exactly_once([value for _, value in dead], bad)
-    return f"Spring Kafka 3.0.17 with {client}: {len(copies)} orders copied once, {len(dead)} malformed ones dead-lettered once"
+    return f"Spring Kafka 4.2.1 with {client}: {len(copies)} orders copied once, {len(dead)} malformed ones dead-lettered once"
 
 
 run_test("spring", run)
