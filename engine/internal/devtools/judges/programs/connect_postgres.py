@@ -105,7 +105,7 @@ def run(brokers: Brokers) -> str:
             wanted.append(("u", BEFORE + i, "paid"))
     assert_exactly_once([(e["op"], e["after"]["id"], e["after"]["state"]) for e in events], wanted)
     assert beats > 0, "there are no heartbeats"
-    return f"Kafka Connect 4.3.1, Debezium 3.4.3: {len(events)} changes of a table, each once, and heartbeats"
+    return f"Kafka Connect 4.4.0, Debezium 3.8.0: {len(events)} changes of a table, each once, and heartbeats"
 
 
 run_test("connect", run)

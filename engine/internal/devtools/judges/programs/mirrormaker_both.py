@@ -79,7 +79,7 @@ def run(brokers: Brokers) -> str:
         mirror.wait(30)
     for found in (orders, flights):
         assert_exactly_once([value for _, value in found], [b"%d" % i for i in range(2 * RECORDS)])
-    return f"MirrorMaker 2 of Kafka 4.3.1: {len(orders)} records to Logbook and {len(flights)} from it, " \
+    return f"MirrorMaker 2 of Kafka 4.4.0: {len(orders)} records to Logbook and {len(flights)} from it, " \
         f"each once, with {len(ORDERS) + len(FLIGHTS)} settings and the groups' offsets"
 
 
