@@ -4,6 +4,6 @@
   <artifactId>flink</artifactId>
   <version>1</version>
   <dependencies>
-    <dependency><groupId>org.apache.flink</groupId><artifactId>flink-sql-connector-kafka</artifactId><version>5.0.0-2.2</version></dependency>
+    <dependency><groupId>org.apache.flink</groupId><artifactId>flink-sql-connector-kafka</artifactId><version>5.1.0-2.3</version></dependency>
   </dependencies>
 </project>

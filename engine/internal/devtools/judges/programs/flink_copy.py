@@ -44,7 +44,7 @@ def run(brokers: Brokers) -> str:
         running.wait()
     assert before, "Flink had made no checkpoint when it was killed"
     assert_exactly_once(found, [(key.encode(), value.encode()) for key, value in records])
-    return f"Flink 2.3.0: {len(found)} records copied, each once, although it was killed and resumed from a checkpoint"
+    return f"Flink 2.4.0: {len(found)} records copied, each once, although it was killed and resumed from a checkpoint"
 
 
 run_test("flink", run)
