@@ -110,7 +110,8 @@ func TestManualKafkaRequests(t *testing.T) {
 	for _, k := range kafka.Keys() {
 		rows = append(rows, []string{asKafka.Replace(kmsg.NameForKey(k[0])), fmt.Sprintf("%d–%d", k[1], k[2])})
 	}
-	docgen.Block(t, "kafka.md", "requests", docgen.Table([]string{"request", "versions"}, rows))
+	const page = "../engine/internal/broker/kafka/README.md"
+	docgen.Block(t, page, "requests", docgen.Table([]string{"request", "versions"}, rows))
 }
 
 func TestManualMetrics(t *testing.T) {
