@@ -134,14 +134,14 @@ func TestCopyToATargetWithAGroupOfItsOwn(t *testing.T) {
 		mustRunCommand(t, "", "topic create t -b "+from)
 		mustRunCommand(t, "a\n", "produce t -b "+from)
 		mustRunCommand(t, "", "copy "+from+" "+to)
-		mustRunCommand(t, "", "consume t --group reports,daily -b "+to)
+		mustRunCommand(t, "", "consume t --group reports,daily --count 1 -b "+to)
 		mustRunCommand(t, "b\n", "produce t -b "+from)
 
 		end := runCommand(t.Context(), nil, io.Discard, "copy "+from+" "+to)
 		require.Contains(t, end.stderr, "`--skip-group reports,daily`")
 
 		mustRunCommand(t, "", "copy --verify --skip-group reports,daily "+from+" "+to)
-		end = runCommand(t.Context(), nil, io.Discard, "consume t --group reports,daily -b "+to)
+		end = runCommand(t.Context(), nil, io.Discard, "consume t --group reports,daily --count 1 -b "+to)
 		assert.Equal(t, "b\n", end.stdout)
 	})
 }
