@@ -92,7 +92,7 @@ func corruptEveryFile(t *testing.T, controller string) {
 	}
 	t.Logf("%d changes to files of %d kinds: %d refused by name, %d harmless", tried, len(kinds), refused, whole)
 	// This list must name every kind of file in a data directory, so that none escapes the corruption test.
-	known := []string{"*.log", "*.index", "*.producers", "mark", "checkpoint", "log.meta", "lock", "high-watermarks"}
+	known := []string{"*.log", "*.index", "*.producers", "mark", "checkpoint", "log.meta", "lock", "high-watermarks", "metadata-mark"}
 	if controller == "manual" {
 		known = append(known, "identity")
 	}
