@@ -21,6 +21,10 @@ import (
 const (
 	exampleTimeout = 2 * time.Minute
 	examplePoll    = 50 * time.Millisecond
+
+	// scriptTimeout ends a script that hangs. It allows for logbook lessons, which compiles every
+	// grader, on a busy machine.
+	scriptTimeout = 8 * time.Minute
 )
 
 // exampleSession is a shell session that runs the examples of one documentation page. Exported variables persist
@@ -99,7 +103,7 @@ func (s *exampleSession) command(ctx context.Context, script string) *exec.Cmd {
 
 // run runs a script and returns its combined output. It raises the CLI's timeout to suit a loaded machine.
 func (s *exampleSession) run(script string) (string, error) {
-	ctx, cancel := context.WithTimeout(s.t.Context(), exampleTimeout)
+	ctx, cancel := context.WithTimeout(s.t.Context(), scriptTimeout)
 	defer cancel()
 	const wrapper = `logbook() { case $1 in inspect|repair|sim|lessons|version) ;; *) set -- "$@" --timeout 1m;; esac; command logbook "$@"; }; `
 	out, err := s.command(ctx, wrapper+script+"\nexport -p > .exports").CombinedOutput()
