@@ -278,6 +278,7 @@ book: playground ## build the lessons and the manual as a website and an EPUB, i
 
 bench: tools ## benchmark against Apache Kafka and stock GoNB, and update docs/benchmarks.md (25 minutes)
 	@tools/bench docs/benchmarks.md
+	@tools/bench engine/internal/devtools/brokerbench/README.md
 
 # For example: make compare BASE=main PKG=./engine/record BENCH=Parse
 BASE ?= HEAD

@@ -9,6 +9,7 @@ import unittest
 TOOLS = pathlib.Path(__file__).parent
 bench = types.SimpleNamespace(**runpy.run_path(str(TOOLS / "bench")))
 PAGE = (TOOLS.parent / "docs" / "benchmarks.md").read_text(encoding="utf-8")
+README = (TOOLS.parent / "engine/internal/devtools/brokerbench/README.md").read_text(encoding="utf-8")
 
 HEADER = "| workload | Logbook |\n| --- | ---: |\n"
 READ = "| read | 1 |\n| ↳ broker CPU | 2 |\n"
@@ -17,11 +18,13 @@ RESULTS = f"Measured on Monday.\n\n{HEADER}{READ}{WRITE}"
 
 
 class PageTest(unittest.TestCase):
-    def test_the_manual_has_one_table_in_each_section(self):
-        for section in bench.SECTIONS:
-            before, results, after = bench.split_page(PAGE, section)
-            self.assertEqual(before + results + after, PAGE)
-            self.assertRegex(results, r"\AMeasured on .*\n\n(\|.*\n)+\Z")
+    def test_each_section_is_one_table_in_one_page(self):
+        self.assertCountEqual(bench.sections_of(PAGE + README), bench.SECTIONS)
+        for page in (PAGE, README):
+            for section in bench.sections_of(page):
+                before, results, after = bench.split_page(page, section)
+                self.assertEqual(before + results + after, page)
+                self.assertRegex(results, r"\AMeasured on .*\n\n(\|.*\n)+\Z")
 
     def test_rows_select_their_sections(self):
         for pattern, sections in {"1 consumer": ["one", "remote"], "3 replicas": ["three"], "workload": []}.items():

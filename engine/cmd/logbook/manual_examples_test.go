@@ -126,13 +126,13 @@ func TestAlertsExampleRestarts(t *testing.T) {
 }
 
 // abandonAlert leaves a transaction of the Alerts example open, with an alert and its offset. It
-// outlasts exampleTimeout, so a program that waits for it fails the test.
+// outlasts both timeouts, so a program that waits for it fails the test.
 func abandonAlert(t *testing.T, where string) {
 	log, err := opener.Open(where)
 	require.NoError(t, err)
 
 	flights := stream.Partition{Topic: "flights"}
-	p := txntest.Start(t, log.Transport(), "alerting-1", 5*exampleTimeout)
+	p := txntest.Start(t, log.Transport(), "alerting-1", scriptTimeout+exampleTimeout)
 	p.Append(stream.Partition{Topic: "alerts"}, record.Record{Value: []byte("abandoned")})
 	p.AddOffsets("alerting", map[stream.Partition]int64{flights: 1})
 	require.NoError(t, log.Close())
