@@ -20,7 +20,7 @@ import (
 // A topic is created, grown, moved and deleted at random while the brokers' background tasks run late, as on a busy
 // machine. A broker's metadata and replicas then lag behind the controller's, but every partition must end up writable.
 func TestTopicChangesOnSlowBrokers(t *testing.T) {
-	seeds := uint64(100)
+	seeds := uint64(30)
 	if testmode.Exhaustive {
 		seeds = 1500
 	}

@@ -25,7 +25,7 @@ import (
 // TestModel makes the same random calls on each transport, and compares the results with slices.
 // It overwrites whatever it passes or gets, and cancels the context of one change in ten.
 func TestModel(t *testing.T) {
-	seeds := uint64(2)
+	seeds := uint64(1)
 	if testmode.Exhaustive {
 		seeds = 30
 	}

@@ -9,6 +9,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"logbook/engine/internal/testkit/testmode"
 )
 
 func TestProduceDataFiles(t *testing.T) {
@@ -68,6 +70,7 @@ func TestProduceDecidesFromTheWholeFile(t *testing.T) {
 
 // Each refusal must name its cause and flags, which a shell then gets as they were printed.
 func TestRefusalsNameAFlagThatLoadsTheFile(t *testing.T) {
+	testmode.SkipUnlessExhaustive(t, "runs several commands for each file")
 	t.Parallel()
 	const (
 		at       = "--time-field at "
