@@ -191,7 +191,7 @@ func atEachCrash(disk *vfs.Mem, limit, stride int, check func(*vfs.Mem, string))
 }
 
 func TestCrashEnumerationOfMerges(t *testing.T) {
-	limit := 3
+	limit := 1
 	if testmode.Exhaustive {
 		limit = 16
 	}

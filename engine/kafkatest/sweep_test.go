@@ -66,7 +66,7 @@ func TestSweepPassesCorrectServices(t *testing.T) {
 	t.Parallel()
 	for name, sweep := range correctServices {
 		t.Run(name, func(t *testing.T) {
-			if name != "shop" && name != "payroll" { // TestBilling sweeps a consumer
+			if name != "shop" { // TestBilling sweeps a consumer
 				testmode.SkipUnlessExhaustive(t, "it takes seconds")
 			}
 			sweep(t, virtual)
@@ -229,7 +229,7 @@ func TestSweepFindsBugs(t *testing.T) {
 	t.Parallel()
 	slow := []string{
 		"offsets-outside", "commit-after-sigterm", "spin", "endless-job", "skip-poll", "last-result",
-		"result-by-index", "concurrent-polls", "ignore-timeouts", "stuck-partition",
+		"result-by-index", "concurrent-polls", "ignore-timeouts", "stuck-partition", "first-result", "busy-loop",
 	}
 	for name, bug := range bugs {
 		t.Run(name, func(t *testing.T) {

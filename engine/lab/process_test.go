@@ -6,11 +6,13 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"logbook/engine/internal/testkit/testmode"
 	"logbook/engine/lab"
 	"logbook/internal/testcache"
 )
 
 func TestKillBrokerInANarrowTerminal(t *testing.T) {
+	testmode.SkipUnlessExhaustive(t, "it builds a broker")
 	testcache.DependOnCheckout()
 	t.Setenv("LOGBOOK_LAB", t.TempDir())
 	// The ps command truncates its output to COLUMNS. The broker process must be recognized even in a narrow terminal.

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"logbook/engine/internal/testkit/testmode"
 	"logbook/engine/sim"
 )
 
@@ -17,6 +18,7 @@ func neededLastResort(r sim.Result) bool {
 }
 
 func TestOperatorEndsDocumentedWaits(t *testing.T) {
+	testmode.SkipUnlessExhaustive(t, "it takes seconds")
 	// These seeds end in their wait only if all faults come a little later.
 	delays := map[uint64]time.Duration{9711561: time.Millisecond, 416308292: 13 * time.Millisecond}
 

@@ -61,6 +61,7 @@ func TestProduceAgainKeepsBytesInABrowser(t *testing.T) {
 }
 
 func TestFormatsAndEditsInABrowser(t *testing.T) {
+	testmode.SkipUnlessExhaustive(t, "it starts a browser")
 	s := startSite(t, 1, nil, nil)
 	s.createTopic("t", 1)
 	key := []byte{0, 0, 0, 0, 0, 0, 0, 49}

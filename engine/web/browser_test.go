@@ -296,6 +296,7 @@ func TestLostQuorumInABrowser(t *testing.T) {
 }
 
 func TestOutageBannerListsInternalPartitionsLastInABrowser(t *testing.T) {
+	testmode.SkipUnlessExhaustive(t, "it starts a browser")
 	runInBrowser(t, startSite(t, 1, nil, nil), "#/brokers", `
 		const {problems} = await import("/brokers.js");
 		const internal = Array.from({length: 8}, (_, partition) => ({topic: "__groups", partition}));

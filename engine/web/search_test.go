@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 	"github.com/twmb/franz-go/pkg/sr/srfake"
 
+	"logbook/engine/internal/testkit/testmode"
 	"logbook/engine/record"
 	_ "logbook/engine/schema"
 	"logbook/engine/server"
@@ -66,6 +67,7 @@ func TestSearchDecodesWithTheOperatorsRegistry(t *testing.T) {
 }
 
 func TestDecodedSearchInABrowser(t *testing.T) {
+	testmode.SkipUnlessExhaustive(t, "it starts a browser")
 	s, _ := startAvroSite(t)
 	runInBrowser(t, s, "#/topics/t/records", `
 		await see('{"status":"PAID"}');

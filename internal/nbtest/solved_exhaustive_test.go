@@ -71,3 +71,10 @@ func TestTheTeachersNotebookIsSolved(t *testing.T) {
 	assert.True(t, passed, out)
 	assert.Equal(t, []string{"cell 3 passed", "cell 5 passed"}, exercises, out)
 }
+
+func TestANotebookWithoutExercisesIsNotSolved(t *testing.T) {
+	enterNewModule(t)
+	passed, _, out := solve(t, ran("%%\nfmt.Println(`PASSED`)", "PASSED\n"))
+	assert.False(t, passed, out)
+	assert.Contains(t, out, "has no exercise")
+}

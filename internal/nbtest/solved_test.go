@@ -25,13 +25,6 @@ func solve(t *testing.T, cells ...object) (passed bool, exercises []string, out 
 	return strings.Contains(out, "\nok "), exercises, out
 }
 
-func TestANotebookWithoutExercisesIsNotSolved(t *testing.T) {
-	enterNewModule(t)
-	passed, _, out := solve(t, ran("%%\nfmt.Println(`PASSED`)", "PASSED\n"))
-	assert.False(t, passed, out)
-	assert.Contains(t, out, "has no exercise")
-}
-
 func TestASolvedTestStaysSolved(t *testing.T) {
 	enterNewModule(t)
 	writeNotebook(t, "n.ipynb", ran("!echo a", "a\n"))

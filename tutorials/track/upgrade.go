@@ -77,9 +77,11 @@ func repairLinks(root string, now time.Time) error {
 			return err
 		}
 		repaired := relativeLink.ReplaceAllFunc(data, func(link []byte) []byte { return []byte("](" + currentTarget(root, string(link[2:]))) })
-		replaceable := !ipynb.Edited(data) && !course.Obsolete(strings.TrimSuffix(e.Name(), ".ipynb"))
-		if bytes.Equal(data, repaired) || replaceable {
+		if bytes.Equal(data, repaired) {
 			continue
+		}
+		if !ipynb.Edited(data) && !course.Obsolete(strings.TrimSuffix(e.Name(), ".ipynb")) {
+			continue // Start replaces such a copy as a whole
 		}
 		if err := rewrite(root, e.Name(), data, repaired, now); err != nil {
 			return err

@@ -38,6 +38,16 @@ func projectWith(t *testing.T, files map[string]string) string {
 		require.NoError(t, err)
 		require.NoError(t, os.Symlink(target, filepath.Join(dir, name)))
 	}
+
+	// Only the lessons that these tests open keep their cells, so that Start is quick.
+	lessons, err := fs.Glob(os.DirFS(dir), "notebooks/[0-9]*.ipynb")
+	require.NoError(t, err)
+	for _, lesson := range lessons {
+		if name := filepath.Base(lesson); name != currentName && name != "09-replication.ipynb" {
+			writeFile(t, filepath.Join(dir, lesson), `{"cells": [], "nbformat": 4}`)
+		}
+	}
+
 	require.NoError(t, os.Mkdir(filepath.Join(dir, mine), 0o755))
 	for name, text := range files {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, mine, name), []byte(text), 0o644))

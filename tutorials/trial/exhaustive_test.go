@@ -32,3 +32,11 @@ func TestEndlessLoopIsReported(t *testing.T) {
 	r := Truncation(func([]int, int, int) int { <-release; return 0 }).Replay()
 	assert.ErrorContains(t, r.Err, "truncateTo([0 0], 0, 1): timed out")
 }
+
+func TestReplay(t *testing.T) {
+	for _, a := range answers {
+		r := a.trial.Replay()
+		assert.NoError(t, r.Err, a.name)
+		assert.Equal(t, a.want, r.Verdict, "%s: %s", a.name, r.Detail)
+	}
+}

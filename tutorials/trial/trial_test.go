@@ -138,14 +138,6 @@ var answers = []struct {
 	}), Rejected},
 }
 
-func TestReplay(t *testing.T) {
-	for _, a := range answers {
-		r := a.trial.Replay()
-		assert.NoError(t, r.Err, a.name)
-		assert.Equal(t, a.want, r.Verdict, "%s: %s", a.name, r.Detail)
-	}
-}
-
 func TestRerun(t *testing.T) {
 	leadersEnd := Truncation(func(epochs []int, _, end int) int { return min(len(epochs), end) })
 	earlierEnd := Truncation(func(epochs []int, epoch, end int) int { return min(upTo(epochs, epoch), end) })

@@ -11,12 +11,14 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"logbook/engine/internal/testkit/testmode"
 	"logbook/internal/testcache"
 )
 
 // "logbook lessons" builds and runs the tutorial tool from a source checkout, even if the logbook binary is installed
 // elsewhere.
 func TestLessonsCommand(t *testing.T) {
+	testmode.SkipUnlessExhaustive(t, "it compiles the graders")
 	testcache.DependOnCheckout()
 	// Use a temporary copy of the tutorials, so that exercises solved in the developer's checkout do not affect the
 	// result.

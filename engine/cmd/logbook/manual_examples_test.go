@@ -132,7 +132,7 @@ func abandonAlert(t *testing.T, where string) {
 	require.NoError(t, err)
 
 	flights := stream.Partition{Topic: "flights"}
-	p := txntest.Start(t, log.Transport(), "alerting-1", scriptTimeout+exampleTimeout)
+	p := txntest.Start(t, log.Transport(), "alerting-1", 5*exampleTimeout)
 	p.Append(stream.Partition{Topic: "alerts"}, record.Record{Value: []byte("abandoned")})
 	p.AddOffsets("alerting", map[stream.Partition]int64{flights: 1})
 	require.NoError(t, log.Close())

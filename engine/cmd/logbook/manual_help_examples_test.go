@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/assert"
@@ -241,6 +242,8 @@ func runSimulatorExamples(s *helpSession) {
 }
 
 func runLessonsExamples(s *helpSession) {
+	s.timeout = 8 * time.Minute // logbook lessons compiles every grader
+
 	for _, name := range []string{"go.mod", "go.sum", "engine", "internal", "notebooks", "testdata", "tutorials"} {
 		s.mustRun("cp -R " + s.checkoutPath(name) + " .")
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -21,10 +22,6 @@ import (
 const (
 	exampleTimeout = 2 * time.Minute
 	examplePoll    = 50 * time.Millisecond
-
-	// scriptTimeout ends a script that hangs. It allows for logbook lessons, which compiles every
-	// grader, on a busy machine.
-	scriptTimeout = 8 * time.Minute
 )
 
 // exampleSession is a shell session that runs the examples of one documentation page. Exported variables persist
@@ -36,7 +33,8 @@ type exampleSession struct {
 	ports                  map[string]string // maps an address in the documentation to the port that replaces it
 	toActual, toDocumented *strings.Replacer
 	processes              map[string]*exampleProcess
-	launcher               []string // if set, the command that starts each shell
+	launcher               []string      // if set, the command that starts each shell
+	timeout                time.Duration // if set, the limit for one script, in place of exampleTimeout
 }
 
 func newExampleSession(t *testing.T) *exampleSession {
@@ -103,7 +101,7 @@ func (s *exampleSession) command(ctx context.Context, script string) *exec.Cmd {
 
 // run runs a script and returns its combined output. It raises the CLI's timeout to suit a loaded machine.
 func (s *exampleSession) run(script string) (string, error) {
-	ctx, cancel := context.WithTimeout(s.t.Context(), scriptTimeout)
+	ctx, cancel := context.WithTimeout(s.t.Context(), cmp.Or(s.timeout, exampleTimeout))
 	defer cancel()
 	const wrapper = `logbook() { case $1 in inspect|repair|sim|lessons|version) ;; *) set -- "$@" --timeout 1m;; esac; command logbook "$@"; }; `
 	out, err := s.command(ctx, wrapper+script+"\nexport -p > .exports").CombinedOutput()

@@ -8,6 +8,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"logbook/engine/internal/testkit/testmode"
 )
 
 func runNotebookTest(t *testing.T, args ...string) (string, error) {
@@ -91,6 +93,7 @@ func TestNotebookInANestedModule(t *testing.T) {
 }
 
 func TestNotebookSolvedFlag(t *testing.T) {
+	testmode.SkipUnlessExhaustive(t, "it compiles and vets a notebook three times")
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.CopyFS(".", fstest.MapFS{
 		"go.mod":  {Data: []byte("module app\n\ngo 1.27\n")},

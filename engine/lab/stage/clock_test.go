@@ -7,10 +7,12 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"logbook/engine/internal/testkit/testmode"
 	"logbook/engine/lab/stage"
 )
 
 func TestImpossibleCallsNameTheCause(t *testing.T) {
+	testmode.SkipUnlessExhaustive(t, "each case waits in vain on a stage of its own")
 	for _, c := range []struct {
 		killed []stage.BrokerID
 		call   func(*stage.Stage)

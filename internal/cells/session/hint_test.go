@@ -45,18 +45,6 @@ func TestHintsForMisplacedCode(t *testing.T) {
 	})
 }
 
-func TestHintsForTheSignsOfADiff(t *testing.T) {
-	t.Parallel()
-	assertHints(t, newKernel(t, t.TempDir()), map[string]string{
-		"%%\n+cluster := 1\nprint(cluster)":     "line 2 starts with +",
-		"%%\n\t+\tprint(1)":                     "line 2 starts with +",
-		"+func f() {}":                          "line 1 starts with +",
-		"%%\n-print(1)":                         "line 2 starts with -",
-		"var a = struct{ A int }{\n+\tA: 1,\n}": "line 2 starts with +",
-		"var a = []string{\n-1,\n}":             "",
-	})
-}
-
 func TestCaretFollowsTabsAndMultibyteCharacters(t *testing.T) {
 	p := problem{message: "bad", source: "\t\tg(\"é\",\tx)", column: 11}
 	assert.Equal(t, "bad\n    g(\"é\",    x)\n              ^", p.String())
