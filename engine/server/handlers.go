@@ -47,6 +47,19 @@ func newHandler[Q any](f func(s *session, q Q, reply func(any, error))) handler 
 	}
 }
 
+// newMetadataHandler is like newHandler, for a request that is answered from this broker's copy of
+// the metadata. It refuses the request until the broker has caught up: the answer could lack a user
+// or an ACL, or make a producer choose partitions by an outdated count.
+func newMetadataHandler[Q any](f func(s *session, q Q, reply func(any, error))) handler {
+	return newHandler(func(s *session, q Q, reply func(any, error)) {
+		if !s.b.service.CaughtUp() {
+			reply(nil, fault.Unavailable("cannot describe the cluster: %s", s.b.service.ControllerProblem()))
+			return
+		}
+		f(s, q, reply)
+	})
+}
+
 // describeTypeError rewrites a JSON type mismatch in terms of JSON types instead of Go types. It returns other errors unchanged.
 func describeTypeError(err error) error {
 	e, ok := errors.AsType[*json.UnmarshalTypeError](err)
@@ -84,13 +97,7 @@ var handlers = map[string]handler{
 		l := s.b.link(replica.BrokerID(q.Broker))
 		reply(wire.VouchReply{Broker: wire.BrokerID(s.b.cfg.ID), Mine: l != nil && l.matchesNonce(q.Nonce)}, nil)
 	}),
-	"metadata": newHandler(func(s *session, q wire.Metadata, reply func(any, error)) {
-		// A producer would choose partitions by an outdated count.
-		if !s.b.service.CaughtUp() {
-			reply(nil, fault.Unavailable("cannot describe the cluster: %s", s.b.service.ControllerProblem()))
-			return
-		}
-
+	"metadata": newMetadataHandler(func(s *session, q wire.Metadata, reply func(any, error)) {
 		m, err := s.filterMetadata(s.b.Metadata(q.Topics...))
 		m.Kafka = s.listKafkaListeners()
 		if q.GroupSettings {
@@ -224,7 +231,7 @@ var handlers = map[string]handler{
 		}
 		s.b.service.ChangeMember(controller.MemberChange{Broker: service.BrokerID(q.Broker), Kind: kind, Address: q.Address}, replyEmpty(reply))
 	}),
-	"list_users": newHandler(func(s *session, _ wire.Empty, reply func(any, error)) {
+	"list_users": newMetadataHandler(func(s *session, _ wire.Empty, reply func(any, error)) {
 		image := s.b.service.Image()
 		r := wire.ListUsersReply{Users: []wire.User{}}
 		for _, name := range image.Users() {
@@ -239,7 +246,7 @@ var handlers = map[string]handler{
 		reply(r, nil)
 	}),
 	"set_password": newHandler(setPassword),
-	"delete_user": newHandler(func(s *session, q wire.DeleteUser, reply func(any, error)) {
+	"delete_user": newMetadataHandler(func(s *session, q wire.DeleteUser, reply func(any, error)) {
 		change := controller.UserChange{Name: q.Name, Credentials: map[metadata.Mechanism]*metadata.Credential{}}
 		for m := range s.b.service.Image().User(q.Name) {
 			change.Credentials[m] = nil
@@ -250,7 +257,7 @@ var handlers = map[string]handler{
 		}
 		s.b.service.ChangeUser(change, replyEmpty(reply))
 	}),
-	"list_rules": newHandler(func(s *session, _ wire.Empty, reply func(any, error)) {
+	"list_rules": newMetadataHandler(func(s *session, _ wire.Empty, reply func(any, error)) {
 		r := wire.ListRulesReply{Rules: []wire.Rule{}}
 		for _, rule := range s.b.service.Image().Rules() {
 			r.Rules = append(r.Rules, toWireRule(rule))
@@ -260,7 +267,7 @@ var handlers = map[string]handler{
 	"change_rules": newHandler(func(s *session, q wire.ChangeRules, reply func(any, error)) {
 		s.b.service.ChangeAccess(controller.AccessChange{Add: fromWireRules(q.Add), Remove: fromWireRules(q.Remove)}, replyEmpty(reply))
 	}),
-	"list_quotas": newHandler(func(s *session, _ wire.Empty, reply func(any, error)) {
+	"list_quotas": newMetadataHandler(func(s *session, _ wire.Empty, reply func(any, error)) {
 		r := wire.ListQuotasReply{Quotas: []wire.Quota{}}
 		for _, quota := range s.b.service.Image().Quotas() {
 			if quota.Entity.Address != nil {
