@@ -65,6 +65,7 @@ func TestDivergedMemberStopsAndKeepsItsReplicas(t *testing.T) {
 
 				b := w.all[s.keeper()]
 				assert.Contains(t, b.machine.Problem(), "metadata has diverged")
+				assert.Equal(t, replica.None, b.machine.Quorum().Active, "it follows no controller")
 				assert.NotNil(t, b.machine.Image().Topic("payments"))
 				assert.Nil(t, b.machine.Image().Topic("later-0-3"))
 				assert.Empty(t, b.removed)
