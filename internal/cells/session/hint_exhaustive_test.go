@@ -1,5 +1,4 @@
 //go:build unix && exhaustive
-//go:build unix
 
 package session
 
