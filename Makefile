@@ -307,8 +307,8 @@ chaos: ## run three cluster layouts under kill -9, pauses and network partitions
 	$(GO) run ./engine/internal/devtools/chaos --for $(CHAOS) --brokers 5
 	$(GO) run ./engine/internal/devtools/chaos --for $(CHAOS) --brokers 6 --deciding 3
 
-# The commits that make upgrade starts from: release 1.6.0.
-FROM ?= 85ad7582
+# The commits that make upgrade starts from: release 1.7.0.
+FROM ?= 5d2eb1ee
 upgrade: ## test a rolling upgrade from each earlier release under load, and the rollback
 	for from in $(FROM); do $(GO) run ./engine/internal/devtools/chaos upgrade --from $$from || exit 1; done
 

@@ -9,7 +9,7 @@ import (
 )
 
 // Version is the product version. Between releases it is the next version with the suffix "-dev".
-const Version = "1.7.0"
+const Version = "1.8.0-dev"
 
 // Layout is the version of the data directory layout that this release writes. docs/upgrade.md lists the versions.
 const Layout = 2

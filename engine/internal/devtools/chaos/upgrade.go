@@ -33,7 +33,7 @@ func upgradeCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error { return upgrade(cmd.Context(), &o) },
 	}
 	f := cmd.Flags()
-	f.StringVar(&o.from, "from", "85ad7582", "commit or tag to upgrade from; FROM in the Makefile lists the releases")
+	f.StringVar(&o.from, "from", "5d2eb1ee", "commit or tag to upgrade from; FROM in the Makefile lists the releases")
 	f.DurationVar(&o.soak, "soak", 10*time.Second, "time under load between broker restarts")
 	f.StringVar(&o.dir, "dir", "", "data directory (default: a temporary directory, removed at the end)")
 	f.BoolVar(&o.back, "back", true, "downgrade again afterwards")

@@ -1,3 +1,3 @@
 """The client version, which matches the broker release."""
 
-VERSION = "1.7.0"
+VERSION = "1.8.0-dev"
