@@ -94,7 +94,7 @@ func (w *rewriter) filterFrame(f record.Frame) error {
 	w.kept = w.kept[:0]
 	for w.it.Reset(f); w.it.Next(); {
 		switch r := w.it.Record(); {
-		case w.isSuperseded(r):
+		case w.isSuperseded(r), r.Offset < w.view.start:
 		case !w.keepsRecord(r):
 			w.purged = r.Offset + 1
 		default:

@@ -18,7 +18,7 @@
 //	cleaned                         compaction progress
 //	lock                            excludes other processes; see Options.Guard
 //	cut-*.frames                    backups of truncated records; see Log.BackUpFrom
-//	cut-*.torn                      copies of the torn tails that recovery truncated
+//	cut-*.torn                      copies of the torn tails that recovery truncated, until retention passes them
 //	lost-records                    marks a log in which a repair gave up records; see Repair
 //	*.damaged                       quarantined files; see Repair and QuarantineDir
 //

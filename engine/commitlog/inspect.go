@@ -26,6 +26,7 @@ type Inspection struct {
 	MarkNext   int64 // the records below this offset are known to be fsynced
 	Segments   []SegmentInfo
 	MarkDamage string
+	TornCopies []TornCopy // oldest first
 }
 
 // SegmentInfo describes one segment file.
@@ -114,6 +115,12 @@ func inspectOnce(fsys vfs.FS, dir string) (*Inspection, error) {
 		out.MarkDamage = slotErr.Error()
 	}
 	out.Clean, out.MarkOf, out.MarkAt, out.MarkNext = mk.clean, mk.segment, mk.position, mk.next
+	names, err := fsys.ReadDir(dir)
+	if err != nil {
+		return nil, err
+	}
+	out.TornCopies = findTornCopies(names)
+
 	bases, err := l.listLiveSegments()
 	if err != nil {
 		return nil, err

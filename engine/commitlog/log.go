@@ -87,6 +87,7 @@ type Log struct {
 	wake     chan struct{} // closed to wake readers when the log changes; nil while no reader waits
 	stats    counters
 	recovery Recovery
+	torn     tornCopies
 
 	transactions txnState
 	producers    producerState

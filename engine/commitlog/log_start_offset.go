@@ -35,6 +35,8 @@ func (l *Log) updateFirstOffset() {
 //
 // Errors: *OffsetOutOfRangeError if offset is beyond the log end, ErrClosed, *PoisonedError.
 func (l *Log) AdvanceLogStart(offset int64) error {
+	defer l.ExpireTornCopies(Retention{})
+
 	l.writeMu.Lock()
 	defer l.writeMu.Unlock()
 	if err := l.Usable(); err != nil {

@@ -7,6 +7,7 @@ import (
 	"sort"
 	"time"
 
+	"logbook/engine/internal/storage/disk"
 	"logbook/engine/record"
 )
 
@@ -82,9 +83,13 @@ func (c *compaction) mergeBelow(end int64) error {
 func (l *Log) planMerges(end int64) (runs [][]*segment, err error) {
 	all := l.view.Load().segments
 	below := sort.Search(len(all)-1, func(i int) bool { return all[i].end > end })
+	if below < 2 {
+		return nil, nil
+	}
 
+	room := l.mergeRoom()
 	for rest := all[:below]; len(rest) > 1; {
-		n, err := l.countMergeable(rest)
+		n, err := l.countMergeable(rest, room)
 		if err != nil && !l.isDeleted(rest[0]) {
 			return nil, err
 		}
@@ -96,14 +101,25 @@ func (l *Log) planMerges(end int64) (runs [][]*segment, err error) {
 	return runs, nil
 }
 
-// countMergeable returns how many of the leading segments should become one.
-func (l *Log) countMergeable(segments []*segment) (int, error) {
+// mergeRoom returns how many bytes a merge may write. A merge frees next to nothing, so it leaves
+// half of the free space to the writes of this log and of others.
+func (l *Log) mergeRoom() int64 {
+	segments := l.view.Load().segments
+	if free := disk.FreeSpace(segments[len(segments)-1].file); free >= 0 {
+		return free / 2
+	}
+	return math.MaxInt64
+}
+
+// countMergeable returns how many of the leading segments should become one of at most room bytes.
+func (l *Log) countMergeable(segments []*segment, room int64) (int, error) {
 	first := segments[0]
 	// The index stores offsets in 32 bits, and a file takes a disk block however small it is.
 	limit := max(l.segmentBytes.Load(), blockBytes)
 	n, total := 1, first.size
 	for _, s := range segments[1:] {
-		if total > 0 && total+s.size > limit || s.end-first.base > math.MaxInt32 {
+		tooLarge := total > 0 && total+s.size > limit || total+s.size > room
+		if tooLarge || s.end-first.base > math.MaxInt32 {
 			break
 		}
 		n++
@@ -162,9 +178,13 @@ func totalSize(segments []*segment) (total int64) {
 	return total
 }
 
-// mergeRuns merges each run. It skips one that retention has overtaken.
+// mergeRuns merges each run. It skips one that retention has overtaken, or that no longer fits on
+// the disk.
 func (c *compaction) mergeRuns(runs [][]*segment) error {
 	for _, run := range runs {
+		if totalSize(run) > c.log.mergeRoom() {
+			continue
+		}
 		if err := c.merge(run); err != nil && !c.log.isDeleted(run[0]) {
 			return fmt.Errorf("commitlog: merging %d segments into %s: %w", len(run), run[0].path, err)
 		}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -473,5 +474,118 @@ func TestMergeRefusesCorruptSegment(t *testing.T) {
 			require.ErrorAs(t, err, new(*commitlog.CorruptionError))
 			assert.Equal(t, before, l.disk.Files("log"))
 		})
+	}
+}
+
+// smallDisk is a disk of a given size, whose files report its free space.
+type smallDisk struct {
+	*vfs.Mem
+	size int64
+}
+
+type smallDiskFile struct {
+	vfs.File
+	disk *smallDisk
+}
+
+func (d *smallDisk) Create(name string) (vfs.File, error) {
+	f, err := d.Mem.Create(name)
+	return smallDiskFile{f, d}, err
+}
+
+func (d *smallDisk) Open(name string) (vfs.File, error) {
+	f, err := d.Mem.Open(name)
+	return smallDiskFile{f, d}, err
+}
+
+func (d *smallDisk) free() int64 {
+	free := d.size
+	for _, name := range d.Files("log") {
+		if data, err := vfs.ReadFile(d.Mem, name, 1<<30); err == nil && strings.Contains(name, ".log") {
+			free -= int64(len(data))
+		}
+	}
+	return free
+}
+
+func (f smallDiskFile) FreeSpace() int64 { return f.disk.free() }
+
+func TestMergeLeavesHalfOfTheFreeSpace(t *testing.T) {
+	for _, free := range []int64{0, 5_000, 13_000, 30_000, 60_000} {
+		l := openClocked(t, commitlog.Options{SegmentBytes: 1 << 16})
+		for i := range 12 {
+			l.addSegment(keyed(fmt.Sprint(i), strings.Repeat("v", 3000)))
+		}
+		disk := &smallDisk{Mem: l.disk}
+		l.opt.FS = disk
+		l.reopen(false)
+		disk.size = free - disk.free()
+
+		least := free
+		l.disk.After = func(op vfs.Op) {
+			if op.Kind == vfs.OpSync {
+				least = min(least, disk.free())
+			}
+		}
+		merged := l.compact().Merged
+		assert.GreaterOrEqual(t, least, free/2)
+		assert.Equal(t, free >= 13_000, merged > 0, "with %d bytes free", free)
+
+		disk.size += 1 << 20
+		l.compact()
+		assert.Len(t, segmentFiles(l.disk), 2, "the merge goes on once there is room")
+		assert.Len(t, readValues(t, l.Log), 12)
+	}
+}
+
+// The files of a compacted log hold the values that a reader gets, and no others.
+func TestTrimmedRecordsLeaveAMergedSegment(t *testing.T) {
+	for seed := range uint64(40) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		l := openClocked(t, commitlog.Options{
+			Format: []record.Format{record.V1, record.V2}[seed%2], SegmentBytes: 1 << 12,
+		})
+		value := func(offset int64) string { return fmt.Sprintf("<%d>", offset) }
+		latest := map[int]int64{}
+
+		for range 12 {
+			var batch []record.Record
+			for i := range 1 + random.Int64N(4) {
+				key := random.IntN(30)
+				latest[key] = l.EndOffset() + i
+				batch = append(batch, keyed(fmt.Sprint(key), value(latest[key])))
+			}
+			_, err := l.Append(batch...)
+			require.NoError(t, err)
+			l.roll()
+			l.compact()
+
+			if random.IntN(2) == 0 {
+				require.NoError(t, l.AdvanceLogStart(random.Int64N(l.EndOffset())))
+			}
+			if random.IntN(3) == 0 {
+				l.reopen(true)
+			}
+			l.compact()
+			require.Zero(t, l.compact(), "seed %d: nothing is left to do", seed)
+
+			want, stored := map[int64]string{}, map[int64]string{}
+			for _, offset := range latest {
+				if offset >= l.StartOffset() {
+					want[offset] = value(offset)
+				}
+			}
+			for _, name := range segmentFiles(l.disk) {
+				data, err := vfs.ReadFile(l.disk, name, 1<<20)
+				require.NoError(t, err)
+				for offset := range l.EndOffset() {
+					if bytes.Contains(data, []byte(value(offset))) {
+						stored[offset] = value(offset)
+					}
+				}
+			}
+			require.Equal(t, want, readValues(t, l.Log), "seed %d", seed)
+			require.Equal(t, want, stored, "seed %d", seed)
+		}
 	}
 }

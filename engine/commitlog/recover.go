@@ -161,6 +161,7 @@ func (l *Log) openDir() error {
 		return err
 	}
 	l.removeTempSegments(names)
+	l.torn.all = findTornCopies(names)
 	if isNew {
 		if err := writeMetaFile(l.fs, l.path(metaName), m); err != nil {
 			return fmt.Errorf("commitlog: creating the log: %w", err)

@@ -33,6 +33,8 @@ func (l *Log) Retain(r Retention) (int, error) {
 		return 0, fmt.Errorf("commitlog: retention of %v and %d bytes has a negative limit; use 0 for no limit",
 			r.Age, r.Bytes)
 	}
+	defer l.ExpireTornCopies(r)
+
 	l.writeMu.Lock()
 	defer l.writeMu.Unlock()
 	unusable := l.Usable()

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"path/filepath"
 
 	"logbook/engine/internal/fault"
 	"logbook/engine/record"
@@ -217,6 +218,7 @@ func (l *Log) keepTornTail(from int64, data []byte) []any {
 	if err != nil {
 		return []any{"cannot keep a copy", err}
 	}
+	l.torn.all = append(l.torn.all, findTornCopies([]string{filepath.Base(file)})...)
 	return []any{"kept in", file}
 }
 

@@ -45,6 +45,13 @@ func (n *Node) Retain(p Partition, r commitlog.Retention) error {
 	return err
 }
 
+// ExpireTornCopies deletes the copies of torn tails that retention has passed, on a leader or follower.
+func (n *Node) ExpireTornCopies(p Partition, r commitlog.Retention) {
+	if d, err := n.lookupOpen(p); err == nil {
+		d.log.ExpireTornCopies(r)
+	}
+}
+
 // Roll rolls the active segment of a leader or follower if its first batch is at least age old.
 //
 // Errors: *NoReplicaError, and errors from opening or writing the log.

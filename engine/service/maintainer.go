@@ -217,6 +217,7 @@ func (m *maintainer) retainPartition(p Partition) error {
 
 	set := m.s.topicConfig(t)
 	keep := commitlog.Retention{Age: set.RetentionAge, Bytes: set.RetentionBytes, AsOf: asOf}
+	m.s.node.ExpireTornCopies(p, keep)
 	if !current && m.s.checkLease(p) == nil {
 		keep.Bytes = 0 // it still accepts writes, so the log may have outgrown the limit only since
 	}

@@ -174,6 +174,11 @@ func (f osFile) Size() (int64, error) {
 	return info.Size(), nil
 }
 
+func (f osFile) FreeSpace() int64 {
+	_, free := disk.Space(filepath.Dir(f.Name()))
+	return free
+}
+
 func (f osFile) NextData(from int64) (int64, error) { return nextData(f, from) }
 
 // Section returns a byte range of the file for sendfile.

@@ -71,6 +71,10 @@ flights-0.`,
 					fmt.Fprintf(w, "%s holds data truncated after a crash or after diverging from the leader: %s starting at offset %d\n",
 						filepath.Base(a.File), quantity.Count(int64(a.Records), "record"), a.Frames[0].BaseOffset)
 				}
+				for _, c := range in.TornCopies {
+					fmt.Fprintf(w, "%s holds an incomplete write at offset %d, truncated after a crash\n",
+						c.Name, c.Offset)
+				}
 			})
 		},
 	}
@@ -126,7 +130,14 @@ func describeLog(in *commitlog.Inspection) any {
 	for _, s := range in.Segments {
 		segments = append(segments, segmentJSON{s.File, s.Base, s.Next, s.Frames, s.Records, s.Used, segmentState(s)})
 	}
-	return map[string]any{"dir": in.Dir, "format": in.Format.Version(), "log_start": in.Start, "log_end": in.End, "clean": in.Clean, "segments": segments}
+	torn := []string{}
+	for _, c := range in.TornCopies {
+		torn = append(torn, filepath.Join(in.Dir, c.Name))
+	}
+	return map[string]any{
+		"dir": in.Dir, "format": in.Format.Version(), "log_start": in.Start, "log_end": in.End,
+		"clean": in.Clean, "segments": segments, "torn_copies": torn,
+	}
 }
 
 func inspectFrames(

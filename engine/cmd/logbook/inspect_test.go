@@ -70,3 +70,21 @@ func TestInspectSuggestsPartitionDirectories(t *testing.T) {
 	_, hint := classifyError(root.ExecuteContext(t.Context()))
 	assert.Equal(t, "try one of these partition directories: "+log, hint)
 }
+
+func TestInspectListsCopiesOfTornTails(t *testing.T) {
+	dir := t.TempDir()
+	log, err := commitlog.Open(dir, commitlog.Options{})
+	require.NoError(t, err)
+	require.NoError(t, log.Close())
+	const name = "cut-01700000000000000000-00000000000000000007.torn"
+	require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte("half"), 0o600))
+
+	for _, flags := range [][]string{nil, {"--json"}} {
+		var out bytes.Buffer
+		root := rootCommand()
+		root.SetOut(&out)
+		root.SetArgs(append([]string{"inspect", dir}, flags...))
+		require.NoError(t, root.ExecuteContext(t.Context()))
+		assert.Contains(t, out.String(), name)
+	}
+}

@@ -378,6 +378,12 @@ func (x *cachedFile) Size() (n int64, err error) {
 	return n, err
 }
 
+// FreeSpace returns that of the underlying file, or 0 if it cannot be reopened.
+func (x *cachedFile) FreeSpace() (n int64) {
+	_ = x.withFile(func(f File) error { n = FreeSpace(f); return nil })
+	return n
+}
+
 // SectorSize returns that of the underlying file, or 0 if it cannot be reopened.
 func (x *cachedFile) SectorSize() (n int) {
 	_ = x.withFile(func(f File) error { n = SectorSize(f); return nil })

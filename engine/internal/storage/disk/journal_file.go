@@ -155,6 +155,9 @@ func (f *journalFile) Close() error {
 	return f.File.Close()
 }
 
+// FreeSpace returns that of the underlying file.
+func (f *journalFile) FreeSpace() int64 { return FreeSpace(f.File) }
+
 // SectorSize returns that of the underlying file.
 func (f *journalFile) SectorSize() int { return SectorSize(f.File) }
 

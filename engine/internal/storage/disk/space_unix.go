@@ -1,11 +1,11 @@
 //go:build linux || darwin || freebsd
 
-package kafka
+package disk
 
 import "syscall"
 
-// diskSpace returns the total and available bytes of the file system that holds dir, or -1 on error.
-func diskSpace(dir string) (total, usable int64) {
+// Space returns the total and available bytes of the file system that holds dir, or -1 on error.
+func Space(dir string) (total, usable int64) {
 	var s syscall.Statfs_t
 	if syscall.Statfs(dir, &s) != nil {
 		return -1, -1
