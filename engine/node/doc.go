@@ -30,7 +30,8 @@
 //	service    maintainer.mu               one retention and compaction pass at a time
 //	node       replicaDriver.roleMu        the role: shared by appends, exclusive to change or close
 //	           replicaDriver.mu            state machine, queues, watchers and producer cache;
-//	                                       I/O only to open the log or load transaction state
+//	                                       I/O only to open the log, mark it as suspect, or
+//	                                       load transaction state
 //	           highWatermarkCheckpoint.mu  the checkpoint file
 //	           or topicDirs.mu             directory ownership
 //	commitlog  Log.compactMu               one compaction at a time
@@ -57,7 +58,7 @@
 //   - A journal checkpoint must not take Journal.writeMu, whose holder may be waiting for it.
 //   - Append callbacks and fetch watchers run without replicaDriver.mu, but possibly under roleMu.
 //     They must not block or call Node.TransactionSince, which may need roleMu exclusively.
-//   - The Wake, Observe and MinISR hooks can run under replicaDriver.mu, and Unsynced under
+//   - The Wake, Observe, MinISR and GroupCheck hooks can run under replicaDriver.mu, and Unsynced under
 //     Log.writeMu. They must not call the node.
 //   - The bulkSync semaphore ranks between roleMu and replicaDriver.mu. Node.Close takes it before
 //     roleMu, which is safe only because all role changes have finished by then.

@@ -14,6 +14,7 @@ import (
 	"logbook/engine/commitlog"
 	"logbook/engine/controller"
 	"logbook/engine/internal/broker/workers"
+	"logbook/engine/internal/fault"
 	"logbook/engine/internal/pace"
 	"logbook/engine/internal/schedule"
 	"logbook/engine/replica"
@@ -57,6 +58,8 @@ type Options struct {
 	Controller controller.Kind
 	// KeepCommitted, if set, is each partition's replica.Config.KeepCommitted.
 	KeepCommitted func(p Partition, lastEpoch int32) bool
+	// GroupCheck, if set, is consulted before a log that may have lost its last records leads.
+	GroupCheck GroupCheck
 	// Machine creates the state machine that runs the replication protocol for one replica. The default is replica.New.
 	Machine func(cfg replica.Config, log replica.Log, highWatermark int64) replica.Machine
 	// Go runs a task asynchronously. The default uses a goroutine; the simulator queues the task instead.
@@ -202,6 +205,18 @@ func (n *Node) OpenReplicas(all ...Partition) {
 	}
 }
 
+// OpenMissed is OpenReplicas for a partition that was created without this broker. A missing log
+// is then no error, although the replica is offline until ReplaceReplica creates one.
+func (n *Node) OpenMissed(p Partition) {
+	n.mu.Lock()
+	if n.drivers[p] == nil {
+		n.drivers[p] = n.newDriver(p)
+		n.drivers[p].missedCreation = true
+	}
+	n.mu.Unlock()
+	n.OpenReplicas(p)
+}
+
 // forEachParallel calls f for each partition and waits for all calls. They run concurrently so that they can share
 // fsyncs. With a custom task scheduler (Options.Go), as in the simulator, they run one at a time.
 func (n *Node) forEachParallel(all []Partition, f func(Partition)) {
@@ -286,7 +301,8 @@ func (n *Node) openDriver(p Partition, create bool) *replicaDriver {
 		d.openErr = d.stopErr
 	case d.openErr == ErrOpening || create:
 		d.openLog(create)
-		if d.openErr != nil {
+		d.missedCreation = d.missedCreation && fault.Is[*MissingReplicaError](d.openErr)
+		if d.openErr != nil && !d.missedCreation {
 			n.logger.Error("cannot open the replica's log", "broker", n.opt.ID, "partition", p, "error", d.openErr)
 		}
 	}
@@ -363,6 +379,7 @@ func (n *Node) Deliver(p Partition, m replica.Message) {
 			d.recordFetch(m)
 			d.recordIntact(m)
 			d.recordRepaired(m)
+			d.recordLeaderEnd(m)
 			return r.Step(n.now(), m)
 		})
 		d.logRefusedTruncation(m)
@@ -520,7 +537,7 @@ func (n *Node) Close() error {
 		all[i], of[d.partition] = d.partition, d
 	}
 	n.forEachParallel(all, func(p Partition) {
-		if err := of[p].close((*commitlog.Log).Close); err != nil {
+		if err := of[p].closeKeepingSuspicion(); err != nil {
 			mu.Lock()
 			defer mu.Unlock()
 			problems = append(problems, err)

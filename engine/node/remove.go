@@ -182,7 +182,12 @@ func (n *Node) ReplaceReplica(p Partition) error {
 		return err
 	}
 	dir := n.Dir(p)
-	isNew := !n.Has(p)
+	isNew := true
+	if d, err := n.lookupDriver(p); err == nil {
+		d.mu.Lock()
+		isNew = d.missedCreation
+		d.mu.Unlock()
+	}
 	err := n.removeDriver(p, replica.ErrLeadershipLost, (*commitlog.Log).Close)
 	if err == nil {
 		err = n.checkpoint.remove(p)

@@ -52,7 +52,7 @@ func (n *Node) tryReopen(d *replicaDriver) bool {
 		return false
 	}
 	d.stop(replica.ErrLeadershipLost)
-	if err := d.close((*commitlog.Log).Close); err != nil && !errors.Is(err, commitlog.ErrClosed) {
+	if err := d.closeKeepingSuspicion(); err != nil && !errors.Is(err, commitlog.ErrClosed) {
 		n.logger.Warn("cannot close a failed log", "broker", n.opt.ID, "partition", d.partition, "error", err)
 	}
 	if fresh := n.replaceDriver(d); fresh != nil {

@@ -24,6 +24,10 @@ func (r *Replica) proposeISR() {
 		at := slices.Index(next.ISR, id)
 		switch {
 		case at < 0 && r.canJoinISR(p) && !r.now.Before(p.proposeAfter):
+			if !p.proposeAfter.IsZero() && r.cfg.Fenced != nil && r.cfg.Fenced(id) {
+				p.proposeAfter = r.now.Add(r.cfg.Retry)
+				continue
+			}
 			next.ISR, changed = append(next.ISR, id), true
 		case at >= 0 && r.isLagging(p):
 			next.ISR, changed = slices.Delete(next.ISR, at, at+1), true

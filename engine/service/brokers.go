@@ -40,3 +40,8 @@ func (s *Service) Processes() []BrokerStatus {
 func (s *Service) ChangeMember(change controller.MemberChange, done func(error)) {
 	s.submitCommand(Command{ChangeMember: &change}, func(_ controller.FailoverResult, err error) { done(err) })
 }
+
+func (s *Service) isFenced(id BrokerID) bool {
+	r, _ := s.Image().Broker(id)
+	return r.Fenced
+}

@@ -64,3 +64,31 @@ func (b *brokers) clusterStatus() service.ClusterStatus {
 	})
 	return status
 }
+
+func TestFencedFollowerCausesNoMetadataWrites(t *testing.T) {
+	cutOff := false
+	b := startSettled(t, 3, "quorum", func(c *service.Config) {
+		send := c.Send
+		c.Send = func(to service.BrokerID, m service.PeerMessage) error {
+			if _, control := m.(service.ControllerMessage); control && cutOff && c.ID == 3 {
+				return nil // broker 3 goes on replicating, but sends no heartbeats
+			}
+			return send(to, m)
+		}
+	})
+	b.createTopic("flights", 6, 3)
+	cutOff = true
+	b.advance(5 * time.Second)
+	require.False(t, b.all[1].Image().Usable(3))
+
+	before := b.all[1].AppliedIndex()
+	b.advance(10 * time.Second)
+	assert.Equal(t, before, b.all[1].AppliedIndex())
+
+	cutOff = false
+	b.runUntil("broker 3 is unfenced", func() bool { return b.all[1].Image().Usable(3) })
+	b.advance(500 * time.Millisecond)
+	for p, a := range b.all[1].Image().Assignments() {
+		assert.Len(t, a.ISR, 3, p)
+	}
+}

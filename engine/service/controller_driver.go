@@ -42,7 +42,6 @@ type controllerDriver struct {
 	lastID        uint64
 	started       bool
 	deferred      []func(now time.Time) []controller.Effect // commands that arrived before start
-	restored      map[Partition]*restoredLog
 	leaseTimerSet bool
 	outageSince   time.Time // when the current loss of the controller quorum began
 	outageLogged  time.Time // when that loss was last logged

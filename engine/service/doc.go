@@ -29,7 +29,7 @@
 //	control access          access.go, quotas.go
 //	report status           *_status.go, replica_report.go, local_replicas.go
 //	notice damage           disk_watch.go, write_monitor.go, scrub.go
-//	restore a replica       recover.go, repaired.go, restored_log.go, keep_committed.go
+//	restore a replica       recover.go, repaired.go, group_check.go, keep_committed.go
 //
 // # Ordering
 //

@@ -102,3 +102,23 @@ func TestTruncatingCommittedRecordsIsAnError(t *testing.T) {
 		assert.Equal(t, committed, isError)
 	}
 }
+
+func TestMissedCreationOfATopicIsNoProblem(t *testing.T) {
+	var log strings.Builder
+	b := startSettled(t, 3, "quorum", func(c *service.Config) {
+		if c.ID == 3 {
+			c.Log.Logger = slog.New(slog.NewTextHandler(&log, nil))
+		}
+	})
+	b.kill(3)
+	b.advance(3 * time.Second)
+	b.createTopic("flights", 3, 3)
+	b.fill(b.leader(1, flights), 2)
+
+	log.Reset()
+	b.open(3)
+	b.advance(5 * time.Second)
+	assert.Equal(t, 2, b.countOwn(3, flights))
+	assert.NotContains(t, log.String(), "level=ERROR")
+	assert.NotContains(t, log.String(), "quarantined")
+}

@@ -6,11 +6,12 @@ import (
 	"slices"
 
 	"logbook/engine/internal/storage/disk"
+	"logbook/engine/node"
 )
 
 // takeOldCopyConsent reports whether the operator has accepted that this disk is an old copy. It
-// removes the file that says so, or a backup of the directory would carry the consent to a later
-// restore.
+// makes every log suspect, since the groups' commits may come from a later copy. It then removes
+// the file that says so, or a backup of the directory would carry the consent to a later restore.
 func (d *dataDir) takeOldCopyConsent() (bool, error) {
 	if !d.s.cfg.kind.RaftLog {
 		return false, nil
@@ -18,6 +19,10 @@ func (d *dataDir) takeOldCopyConsent() (bool, error) {
 	names, err := d.fs.ReadDir(d.path)
 	if err != nil || !slices.Contains(names, disk.OldCopyConsent) {
 		return false, err
+	}
+
+	if err := node.SuspectAll(d.fs, d.path); err != nil {
+		return false, fmt.Errorf("service: cannot mark the logs of the old copy in %s: %w", d.path, err)
 	}
 
 	file := filepath.Join(d.path, disk.OldCopyConsent)

@@ -62,9 +62,10 @@ func Open(cfg Config) (*Service, error) {
 		ID: cfg.ID, Dir: cfg.Data, Send: s.sendReplica, Propose: s.control.propose, Log: logs, Machine: cfg.Design.Machine, Go: cfg.Go, Wake: cfg.Wake,
 		Observe: cfg.Observe, CatchUpRate: s.catchUpRate, Unsynced: s.flushPolicy, MinISR: s.minISR, LivenessClock: cfg.LivenessClock,
 		Controller: cfg.kind, KeepCommitted: s.keepsCommitted,
+		GroupCheck: &groupCheck{s: s, waiting: map[Partition]coordinator.LogEnd{}},
 		Replica: replica.Config{
 			MinInSync: cfg.MinInSync, LagTimeout: cfg.LagTimeout, UnreachableTimeout: cfg.UnreachableTimeout, WriteTimeout: cfg.WriteTimeout,
-			Heartbeat: cfg.HealthEvery, Retry: cfg.HealthEvery / 2,
+			Heartbeat: cfg.HealthEvery, Retry: cfg.HealthEvery / 2, Fenced: s.isFenced,
 		},
 	})
 	if err != nil {
@@ -95,7 +96,7 @@ func Open(cfg Config) (*Service, error) {
 	if err := s.dir.removePredecessors(image); err != nil {
 		return nil, errors.Join(err, s.node.Close(), store.Close())
 	}
-	s.control.restored = s.control.findRestoredLogs(image)
+	s.suspectRestoredLogs(image)
 	if storesFirst {
 		s.dir.createMetadataMark(store.Position())
 	}

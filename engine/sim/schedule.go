@@ -126,6 +126,7 @@ func (c Config) withDefaults() (Config, replica.Acks, error) {
 //	crash during, kill during   stop a broker N disk operations into file operation B, and restart it
 //	move off and back           reassign partition N away from a broker, and then back to it
 //	recover, elect unclean      send a broker an operator's command for each partition
+//	restore logs                put back some logs of a stopped broker, from its "copy disk"
 //	delete records, add partition, recreate topic
 type Step struct {
 	At   time.Duration `json:"at"`
@@ -205,6 +206,7 @@ func (s Schedule) validate() error {
 			"flip bit": c.Brokers, "repair": c.Brokers, "stop": c.Brokers,
 			"crash during": c.Brokers, "kill during": c.Brokers,
 			"recover": c.Brokers, "elect unclean": c.Brokers, "move off and back": swarmReplicas,
+			"restore logs": swarmReplicas,
 		}
 		for name := range swarmCommands {
 			most[name] = swarmReplicas

@@ -36,7 +36,7 @@ func TestSwarm(t *testing.T) {
 
 func TestSwarmReplaysFromFile(t *testing.T) {
 	// Seed 11 enables flush.ms, so this run also checks that the flush timer uses the virtual clock.
-	want, err := sim.Run(sim.Plan(sim.SwarmConfig(11)))
+	want, err := sim.Run(sim.Plan(sim.PinnedConfig(11)))
 	require.NoError(t, err)
 	saved, err := sim.DecodeSchedule(want.Schedule.Encode())
 	require.NoError(t, err)
@@ -132,7 +132,7 @@ func TestSwarmRegressionsWithAllFeatures(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r, err := sim.Run(sim.Plan(sim.SwarmConfig(seed)))
+			r, err := sim.Run(sim.Plan(sim.PinnedConfig(seed)))
 			require.NoError(t, err)
 			assert.Empty(t, r.Violations)
 			assert.False(t, neededLastResort(r))
@@ -150,7 +150,7 @@ func TestSwarmRegressions(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := sim.SwarmConfig(seed)
+			c := sim.PinnedConfig(seed)
 			c.Features = slices.DeleteFunc(c.Features, func(f string) bool { return f == "random-commands" })
 			r, err := sim.Run(sim.Plan(c))
 			require.NoError(t, err)
@@ -163,7 +163,7 @@ func TestSwarmRegressions(t *testing.T) {
 // In this seed, the leader rejects a prefetch for an epoch that it has just deleted. The follower
 // has appended committed records meanwhile, which the leader has too.
 func TestRejectedPrefetchPausesNoFollower(t *testing.T) {
-	result, err := sim.Run(sim.Plan(sim.SwarmConfig(42001139)))
+	result, err := sim.Run(sim.Plan(sim.PinnedConfig(42001139)))
 	require.NoError(t, err)
 	assert.Empty(t, result.Violations)
 }

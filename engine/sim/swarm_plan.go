@@ -27,6 +27,7 @@ func planOutages(c Config, steps []Step, victim int) []Step {
 	p.repeat(crashPoints, 6, p.setCrashPoint)
 	p.repeat(stoppedCompaction, 1, p.stopCompaction)
 	p.repeat(randomCommands, 16, p.tryCommand)
+	p.repeat(restoredLog, 1, p.planRestore)
 	return p.steps
 }
 

@@ -32,7 +32,7 @@ func TestOperatorEndsDocumentedWaits(t *testing.T) {
 	} {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
-			schedule := sim.Plan(sim.SwarmConfig(seed))
+			schedule := sim.Plan(sim.PinnedConfig(seed))
 			for i := range schedule.Steps {
 				schedule.Steps[i].At += delays[seed]
 			}
@@ -56,7 +56,7 @@ func TestLastResortExcusesNoLoss(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r, err := sim.Run(sim.Plan(sim.SwarmConfig(seed)))
+			r, err := sim.Run(sim.Plan(sim.PinnedConfig(seed)))
 			require.NoError(t, err)
 			assert.Empty(t, r.Violations)
 
@@ -69,7 +69,7 @@ func TestLastResortExcusesNoLoss(t *testing.T) {
 
 func TestLastResortForTheGroupsTopic(t *testing.T) {
 	t.Parallel()
-	r, err := sim.Run(sim.Plan(sim.SwarmConfig(20819922)))
+	r, err := sim.Run(sim.Plan(sim.PinnedConfig(20819922)))
 	require.NoError(t, err)
 
 	assert.Empty(t, r.Violations)

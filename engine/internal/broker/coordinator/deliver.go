@@ -8,7 +8,7 @@ func (s *Coordinator) Deliver(m Message, reply func(Message)) bool {
 	case GroupsRequest:
 		if m.Rewind != nil {
 			s.rewindShard(*m.Rewind, func(ahead bool, err error) {
-				r := Rewound{Ahead: ahead}
+				r := Rewound{Ahead: ahead, All: true}
 				r.Code, r.Err = s.encodeError(err)
 				reply(GroupsResponse{ID: m.ID, Rewind: &r})
 			})

@@ -29,6 +29,7 @@ type GroupsResponse struct {
 // Rewound is the outcome of a Rewind.
 type Rewound struct {
 	Ahead bool         `json:"ahead,omitempty"` // a group was beyond Rewind.End
+	All   bool         `json:"all,omitempty"`   // Rewind.More was covered too; release 1.7.0 ignores that field
 	Code  failure.Code `json:"code,omitempty"`
 	Err   string       `json:"error,omitempty"`
 }

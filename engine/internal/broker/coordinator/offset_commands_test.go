@@ -83,7 +83,7 @@ func (s *story) rewind(c *command) {
 	p, end := c.partition(c.args[0]), int64(c.number(c.options["to"]))
 	b := c.sendTo(s.broker(1))
 	if c.has("after-loss") {
-		b.RewindAfterLoss(p, end, c.done)
+		b.RewindAfterLoss([]coordinator.LogEnd{{Partition: p, End: end}}, c.done)
 		return
 	}
 	b.RewindGroups(p, end, func(moved bool, err error) { c.respond(err, "moved: %v", moved) })

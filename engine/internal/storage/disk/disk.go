@@ -46,6 +46,10 @@ const TempSuffix = ".tmp"
 // other replicas may have more than this one.
 const RepairMarker = "lost-records"
 
+// SuspectMarker is an empty file in a log's directory. The log may have lost its last records, so
+// the groups that are beyond its end must be rewound before it leads.
+const SuspectMarker = "check-groups"
+
 // OldCopyConsent is an empty file that an operator creates in a data directory. The broker's next
 // start then rejoins the quorum, although the directory is an old copy.
 const OldCopyConsent = "accept-old-copy"
