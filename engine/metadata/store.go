@@ -339,3 +339,6 @@ func (s *Store) Close() error {
 	}
 	return s.log.Close()
 }
+
+// WasClosedCleanly reports whether the process that last had the log open closed it.
+func (s *Store) WasClosedCleanly() bool { return s.log != nil && s.log.Recovery().Clean }

@@ -118,7 +118,9 @@ func (s *Service) EffectiveSettingsOf(t *metadata.Topic) []topic.EffectiveSettin
 // TopicDefault returns the default of a topic setting, ignoring dynamic broker settings. started is true if the broker
 // was started with this value (a static broker config), and false if it is the built-in default.
 func (s *Service) TopicDefault(d topic.Setting) (value string, started bool) {
-	if v, ok := s.cfg.startupSettings()[d.Name]; ok {
+	settings := s.cfg.startupSettings()
+	maps.Copy(settings, s.cfg.TopicDefaults)
+	if v, ok := settings[d.Name]; ok {
 		return v, true
 	}
 	return d.Default, false

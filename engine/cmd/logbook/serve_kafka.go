@@ -43,6 +43,7 @@ func serveKafka(ctx context.Context, file string, s server.Settings, flags *pfla
 	if err := properties.CheckNode(d); err != nil {
 		return usageError{err}
 	}
+	d.Retention.CheckInterval = properties.RetentionInterval()
 	if d.Node > 0 && !given("broker-id") {
 		s.BrokerID = d.Node
 	}

@@ -3,6 +3,7 @@ package kafka
 import (
 	"cmp"
 	"log/slog"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -204,8 +205,14 @@ func (c *conn) brokerConfigs(clusterWide bool) (out []configEntry) {
 		started[s.Name] = strconv.FormatInt(s.Started, 10)
 	}
 	for _, s := range topic.AllSettings() {
-		if v, own := c.f.svc.TopicDefault(s); own && s.Broker != "" && s.Broker != s.Name {
+		if v, own := c.f.svc.TopicDefault(s); own && s.Broker != "" && s.Name != "min.insync.replicas" {
 			started[s.Broker] = v
+		}
+	}
+	for _, name := range []string{"log.retention", "log.roll"} {
+		const hour = 3_600_000
+		if ms, _ := strconv.ParseInt(started[name+".ms"], 10, 64); ms > 0 && ms%hour == 0 && ms/hour <= math.MaxInt32 {
+			started[name+".hours"] = strconv.FormatInt(ms/hour, 10)
 		}
 	}
 	for _, s := range metadata.BrokerSettings() {

@@ -29,6 +29,8 @@ type Directory struct {
 	Topics  []Topic
 	// Unknown lists, by topic, the settings that Logbook does not support, as NAME=VALUE.
 	Unknown map[string][]string
+	// Retention is for the caller to set before TakeOver.
+	Retention InheritedRetention
 
 	id    topic.ID // the directory.id UUID from meta.properties, or zero if absent; it has the same format as a topic ID
 	kraft *kraftMetadata
@@ -200,8 +202,8 @@ func ReadAll(dir string, more ...string) (*Directory, error) {
 			t.Decided = len(s.epochs)
 			t.Settings = topic.Settings{}
 			for key, value := range s.settings {
-				if (topic.Settings{key: value}).Check() == nil {
-					t.Settings[key] = value
+				if read := ReadSetting(key, value); (topic.Settings{key: read}).Check() == nil {
+					t.Settings[key] = read
 				} else {
 					d.Unknown[name] = append(d.Unknown[name], key+"="+value)
 				}

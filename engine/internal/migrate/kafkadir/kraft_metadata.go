@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"logbook/engine/commitlog"
 	"logbook/engine/record"
@@ -24,11 +25,12 @@ type kraftMetadata struct {
 	groupSettings, brokerSettings map[string]topic.Settings
 	// controllers is the number of voters in the KRaft quorum, or 0 if unknown.
 	controllers      int
-	controller       int32  // the first voter's ID
-	partitionVersion uint64 // schema version of the latest PartitionRecord
-	epoch            int32  // the metadata log's latest leader epoch
-	shareVersion     int16  // the level of the feature share.version, which enables share groups
-	hasLog           bool   // the directory contains a metadata log
+	controller       int32     // the first voter's ID
+	partitionVersion uint64    // schema version of the latest PartitionRecord
+	epoch            int32     // the metadata log's latest leader epoch
+	shareVersion     int16     // the level of the feature share.version, which enables share groups
+	lastWrite        time.Time // of the last record, which a running Kafka writes twice a second
+	hasLog           bool      // the directory contains a metadata log
 }
 
 type kraftTopic struct {
@@ -118,7 +120,7 @@ const controlBatch = 1 << 5
 
 // applyBatch applies a batch's metadata records at or after minOffset.
 func (d *kraftMetadata) applyBatch(f record.Frame, minOffset int64) error {
-	d.epoch = max(d.epoch, f.LeaderEpoch)
+	d.epoch, d.lastWrite = max(d.epoch, f.LeaderEpoch), later(d.lastWrite, f.MaxTimestamp)
 	control := f.Attributes.Control()
 	f.Attributes &^= controlBatch // record.Iterator skips control batches, so clear the flag to read this one
 	var it record.Iterator

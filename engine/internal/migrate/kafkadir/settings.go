@@ -27,6 +27,18 @@ type settingsState struct {
 	// IgnoreTopicDefaults is set if release 1.6 or earlier served the directory first. Those
 	// ignored Kafka's topic defaults, whose retention would now delete the records that they kept.
 	IgnoreTopicDefaults bool `json:"ignore_topic_defaults,omitempty"`
+	// Retention is nil until release 1.8 or later has served the directory.
+	Retention *servedRetention `json:"retention,omitempty"`
+}
+
+// ReadSetting returns the value of a topic setting as Kafka understands it.
+func ReadSetting(name, value string) string {
+	value = strings.Join(strings.Fields(value), "") // Kafka trims a value, and each item of a list
+	n, err := strconv.ParseInt(value, 10, 64)
+	if err == nil && n < 0 && slices.Contains(retentionSettings, name) {
+		return "-1" // any negative number means unlimited
+	}
+	return value
 }
 
 // GroupSettings returns the explicit settings of the groups that have any.

@@ -13,11 +13,13 @@ import (
 	"time"
 
 	"logbook/engine/commitlog"
+	"logbook/engine/internal/storage/disk"
 	"logbook/engine/metadata"
 	"logbook/engine/node"
 	"logbook/engine/record"
 	"logbook/engine/replica"
 	"logbook/engine/topic"
+	"logbook/engine/vfs"
 )
 
 // TakeOver prepares a stopped Apache Kafka broker's data directory so that Logbook can serve it in place. It scans
@@ -29,7 +31,8 @@ import (
 //
 // It ends the transactions that Kafka left open. For Logbook's own, see WriteBack.StaleTransactions.
 //
-// Errors: *LayoutError, *commitlog.CorruptionError, vfs.ErrLocked (Kafka is running), ErrNotAlone.
+// Errors: *LayoutError, *commitlog.CorruptionError, vfs.ErrLocked (Kafka is running), ErrNotAlone, and a
+// refusal of Directory.Retention, which changes none of Kafka's files.
 func TakeOver(d *Directory, data string, broker replica.BrokerID, logger *slog.Logger) (_ *FS, _ io.Closer, err error) {
 	if err := d.checkSingleNode(); err != nil {
 		return nil, nil, err
@@ -50,11 +53,6 @@ func TakeOver(d *Directory, data string, broker replica.BrokerID, logger *slog.L
 			}
 		}
 	}
-	// Remove Kafka's clean shutdown marker, so that Kafka rebuilds its indexes when it next starts. Logbook does not
-	// update them.
-	if err := os.Remove(filepath.Join(d.Path, ".kafka_cleanshutdown")); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, nil, &LayoutError{Path: d.Path, Reason: err.Error()}
-	}
 	f := NewFS(d.Path, data)
 	k := &WriteBack{dir: d, files: f, broker: broker, logger: logger, logs: map[partitionPath]*commitlog.Log{}, undecided: map[node.Partition][]record.Marker{}}
 	k.inheritedPath = filepath.Join(data, inheritedFile)
@@ -63,6 +61,20 @@ func TakeOver(d *Directory, data string, broker replica.BrokerID, logger *slog.L
 	}
 	if err := k.loadSettingsState(data); err != nil {
 		return nil, nil, err
+	}
+	store, image, err := metadata.OpenStore(filepath.Join(data, metadata.LogName), commitlog.Options{})
+	if err != nil {
+		return nil, nil, err
+	}
+	defer func() { err = errors.Join(err, store.Close()) }()
+	if err := k.checkRetention(image); err != nil {
+		return nil, nil, err
+	}
+
+	// Remove Kafka's clean shutdown marker, so that Kafka rebuilds its indexes when it next starts. Logbook does not
+	// update them.
+	if err := os.Remove(filepath.Join(d.Path, ".kafka_cleanshutdown")); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, nil, &LayoutError{Path: d.Path, Reason: err.Error()}
 	}
 	if k.groups, err = d.readGroups(); err != nil {
 		return nil, nil, err
@@ -88,13 +100,18 @@ func TakeOver(d *Directory, data string, broker replica.BrokerID, logger *slog.L
 			}
 			epochs[t.Name] = append(epochs[t.Name], max(0, k.leaderEpoch(partitionPath{topic: t.Name, partition: p.ID})+1-startupEpochBumps, last-startupEpochBumps))
 		}
+		if old := image.Topic(t.Name); old != nil && old.EverDeferredFsync() && !store.WasClosedCleanly() {
+			if err := f.markSuspect(t); err != nil {
+				return nil, nil, err
+			}
+		}
 		if left := d.Unknown[t.Name]; len(left) > 0 {
 			logger.Warn("ignoring unsupported topic settings", "topic", t.Name, "settings", strings.Join(left, ", "))
 		}
 		t.Settings = k.ownSettings(t)
 		topics = append(topics, t)
 	}
-	if err := errors.Join(k.endTransactions(time.Now()), k.adoptTopics(topics, epochs, data)); err != nil {
+	if err := errors.Join(k.endTransactions(time.Now()), k.adoptTopics(topics, epochs, data, store, image)); err != nil {
 		return nil, nil, errors.Join(err, k.close())
 	}
 	f.WriteBack = k
@@ -174,17 +191,27 @@ func (f *FS) adoptPartition(name string, p Partition, k *WriteBack) (int32, erro
 	return l.LatestEpoch(), l.Close()
 }
 
+// markSuspect has the groups of a topic checked before it is served, because a power failure may
+// have taken its last records. An adopted log does not show that by itself.
+func (f *FS) markSuspect(t Topic) error {
+	for _, p := range t.Partitions {
+		dir := topic.PartitionDir(filepath.Join(f.topics, t.Name), p.ID)
+		if err := vfs.WriteNew(f, filepath.Join(dir, disk.SuspectMarker), nil); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // writeBackMarkerFile names a marker file in Logbook's data directory. It exists once Logbook has copied its metadata
 // to Kafka's metadata log. From then on, Kafka's log is the source of truth at startup.
 const writeBackMarkerFile = "kafka-was-told"
 
 // adoptTopics updates Logbook's metadata log to match Kafka's topics, and its settings of groups.
-func (k *WriteBack) adoptTopics(topics []Topic, epochs map[string][]int32, data string) error {
-	store, image, err := metadata.OpenStore(filepath.Join(data, metadata.LogName), commitlog.Options{})
-	if err != nil {
-		return err
-	}
-	_, err = os.Stat(filepath.Join(data, writeBackMarkerFile))
+func (k *WriteBack) adoptTopics(
+	topics []Topic, epochs map[string][]int32, data string, store *metadata.Store, image *metadata.Image,
+) error {
+	_, err := os.Stat(filepath.Join(data, writeBackMarkerFile))
 	synced := err == nil
 	k.writeBackMarker = filepath.Join(data, writeBackMarkerFile)
 	var out []metadata.Record
@@ -201,7 +228,7 @@ func (k *WriteBack) adoptTopics(topics []Topic, epochs map[string][]int32, data 
 		exists[t.Name] = true
 		made, err := adoptTopic(t, old, image.Deleted(t.Name), epochs[t.Name], k.broker, synced)
 		if err != nil {
-			return errors.Join(err, store.Close())
+			return err
 		}
 		out = append(out, made...)
 	}
@@ -213,9 +240,9 @@ func (k *WriteBack) adoptTopics(topics []Topic, epochs map[string][]int32, data 
 	}
 	out = append(out, k.importGroupSettings(image)...)
 	if _, err := image.Apply(out...); err != nil {
-		return errors.Join(fmt.Errorf("kafkadir: importing topic metadata: %w", err), store.Close())
+		return fmt.Errorf("kafkadir: importing topic metadata: %w", err)
 	}
-	if err := errors.Join(store.Append(out), store.Close()); err != nil {
+	if err := store.Append(out); err != nil {
 		return err
 	}
 	return k.saveSettingsState()

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"golang.org/x/text/encoding/charmap"
 
@@ -117,6 +118,12 @@ func (p Properties) Apply(s *server.Settings, isFlagSet func(flag string) bool, 
 			"not taken", strings.Join(names, " "))
 	}
 	return nil
+}
+
+// RetentionInterval returns how often Kafka applied its retention, or 0 if the file does not say.
+func (p Properties) RetentionInterval() time.Duration {
+	ms, _ := strconv.ParseUint(strings.TrimSpace(p.values["log.retention.check.interval.ms"]), 10, 32)
+	return time.Duration(ms) * time.Millisecond
 }
 
 // CheckNode checks that the node ID in server.properties matches the one in the data directory's meta.properties.

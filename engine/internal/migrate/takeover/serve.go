@@ -31,6 +31,7 @@ func Serve(
 	if err != nil {
 		return err
 	}
+	d.Retention.Defaults = defaults
 	files, lock, err := kafkadir.TakeOver(d, s.Data, replica.BrokerID(s.BrokerID), logger)
 	if err != nil {
 		return err

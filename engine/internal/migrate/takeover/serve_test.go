@@ -23,6 +23,7 @@ import (
 	"logbook/engine/internal/migrate/takeover"
 	"logbook/engine/internal/testkit/datacompat"
 	"logbook/engine/kafkaclient"
+	"logbook/engine/metadata"
 	"logbook/engine/node"
 	"logbook/engine/record"
 	"logbook/engine/server"
@@ -263,5 +264,30 @@ func TestKafkaKeepsTheRetentionOfLogbooksTopics(t *testing.T) {
 	})
 	for _, name := range []string{"history", "files-none"} {
 		assert.Equal(t, "9000000000000", inKafka(name)["retention.ms"], "the retention that the operator chose applies to %s", name)
+	}
+}
+
+func TestPowerFailureWithDeferredFsyncRewindsGroups(t *testing.T) {
+	t.Parallel()
+	for _, crashed := range []bool{false, true} {
+		dir := unpackGolden(t)
+		mark := filepath.Join(dir+".logbook", metadata.LogName, "mark")
+		var running []byte
+		withLogbook(t, dir, func(k *kadm.Client) {
+			_, err := k.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "flush.ms", Value: new("10000")}}, "files-gzip")
+			require.NoError(t, err)
+			commit(t, k, "report", "files-gzip", 0, 48) // the log ends at 43, as if it had lost five records
+			running, err = os.ReadFile(mark)
+			require.NoError(t, err)
+		})
+
+		want := int64(48)
+		if crashed {
+			want = 43
+			require.NoError(t, os.WriteFile(mark, running, 0o600))
+		}
+		withLogbook(t, dir, func(k *kadm.Client) {
+			assert.Equal(t, want, committed(t, k, "report", "files-gzip", 0))
+		})
 	}
 }

@@ -46,10 +46,7 @@ func topicDefaults(broker map[string]string) (topic.Settings, error) {
 		if !ok || !topicconfig.InheritsFromBroker(s) || !topicconfig.HasEffect(s) {
 			continue
 		}
-		value = strings.Join(strings.Fields(value), "") // Kafka trims a value, and each item of a list
-		if n, err := strconv.ParseInt(value, 10, 64); err == nil && n < 0 && retentionFlags[s.Name] != "" {
-			value = "-1" // any negative number means unlimited
-		}
+		value = kafkadir.ReadSetting(s.Name, value)
 		if err := (topic.Settings{s.Name: value}).Check(); err != nil {
 			return nil, fmt.Errorf("%s cannot be the default of topics: %w", s.Broker, err)
 		}
@@ -73,7 +70,11 @@ func ignoredDefaults(broker map[string]string) (out []string) {
 // mergeDefaults returns the topic defaults that Kafka applied: its dynamic settings, and then those
 // of server.properties. It leaves out those that a flag replaces.
 func mergeDefaults(d *kafkadir.Directory, file topic.Settings, isFlagSet func(flag string) bool) (topic.Settings, error) {
-	dynamic, err := topicDefaults(d.BrokerSettings())
+	stored := d.BrokerSettings()
+	for _, s := range coarseSettings {
+		delete(stored, s.name) // Kafka's controller stores these, but its broker ignores them
+	}
+	dynamic, err := topicDefaults(stored)
 	if err != nil {
 		return nil, fmt.Errorf("takeover: a dynamic broker setting in %s: %w; start Kafka, and change it", d.Path, err)
 	}
