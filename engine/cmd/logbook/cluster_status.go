@@ -28,7 +28,7 @@ func clusterStatusCommand(o *globalFlags) *cobra.Command {
 					return err
 				}
 				if lacksController(r) {
-					if err := o.probeBrokers(cmd.Context(), r); err != nil {
+					if r, err = o.probeBrokers(cmd.Context(), r); err != nil {
 						return err
 					}
 				}
@@ -42,28 +42,46 @@ func lacksController(r wire.ClusterReply) bool {
 	return r.Controller == "quorum" && r.ControllerID == 0
 }
 
-// probeBrokers connects to each broker and updates its Alive field. This is needed when there is no active controller,
-// because the cluster metadata then keeps listing failed brokers as alive.
-func (o *globalFlags) probeBrokers(ctx context.Context, r wire.ClusterReply) error {
+// probeBrokers asks the other brokers, and returns the reply of the active controller,
+// since the broker that sent r may be cut off or have stopped voting. If there is none, it returns r
+// with Alive set by who answered, because the cluster metadata then keeps listing failed brokers as
+// alive.
+func (o *globalFlags) probeBrokers(ctx context.Context, r wire.ClusterReply) (wire.ClusterReply, error) {
 	dialer, err := o.dialer()
 	if err != nil {
-		return err
+		return r, err
 	}
-	return schedule.Each(len(r.Brokers), maxConcurrentRequests, func(i int) error {
+
+	others := make([]wire.ClusterReply, len(r.Brokers))
+	err = schedule.Each(len(r.Brokers), maxConcurrentRequests, func(i int) error {
 		b := &r.Brokers[i]
 		if b.Alive = b.ID == r.Broker; b.Alive {
 			return nil
 		}
-		dialCtx, cancel := context.WithTimeout(ctx, cmp.Or(o.timeout, 10*time.Second))
+		probeCtx, cancel := context.WithTimeout(ctx, cmp.Or(o.timeout, 10*time.Second))
 		defer cancel()
-		conn, err := dialer.Connect(dialCtx, b.Address)
-		if err == nil {
-			conn.Close()
-		}
+		conn, err := dialer.Connect(probeCtx, b.Address)
 		_, rejected := errors.AsType[*wire.Error](err) // a broker that rejects the login is still running
 		b.Alive = err == nil || rejected
+		if err != nil {
+			return ctx.Err()
+		}
+		defer conn.Close()
+
+		var reply wire.ClusterReply
+		if conn.Call(probeCtx, "describe_cluster", wire.Empty{}, &reply) == nil {
+			others[i] = reply
+		}
 		return ctx.Err()
 	})
+
+	// Only the active controller's own word counts. Another broker may still name one that has failed.
+	for _, other := range others {
+		if other.ControllerID != 0 && other.ControllerID == other.Broker {
+			return other, err
+		}
+	}
+	return r, err
 }
 
 func printCluster(w io.Writer, r wire.ClusterReply) {
