@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"logbook/engine/failure"
@@ -13,10 +14,11 @@ import (
 )
 
 // A leftover is a position that a group has in the target, but not in the source. If the source has
-// deleted it, the group would skip records after a restore. The copy does not delete it, because it
-// may instead belong to a group that reads only the target.
+// deleted it, or it has expired there, the group could skip records after a restore. But it may
+// instead belong to a group that reads only the target. So the copy deletes it only if the target
+// can tell that an earlier copy stored it, as a directory can.
 
-// checkLeftovers fails if a selected group has a leftover in a topic.
+// checkLeftovers fails if a selected group has a leftover in a topic that the copy may not delete.
 func (t *copyJob) checkLeftovers(ctx context.Context, tc *topicCopy) error {
 	if tc.created {
 		return nil
@@ -31,13 +33,43 @@ func (t *copyJob) checkLeftovers(ctx context.Context, tc *topicCopy) error {
 
 	var errs []error
 	for _, group := range t.leftovers[tc.name] {
+		if deleted, err := t.deleteCopied(ctx, group, tc.name); deleted || err != nil {
+			errs = append(errs, err)
+			continue
+		}
 		errs = append(errs, fmt.Errorf("group %[1]q has offsets in the target that it lacks in the source; "+
 			"if it reads the target, keep them with `--skip-group %[2]s`; "+
-			"if the source has deleted them, they would make it skip records, so "+
+			"if they were deleted or have expired in the source, they could make it skip records, so "+
 			"run `logbook group delete-offsets %[2]s %[3]s` with the target's address as -b, and copy again",
 			group, shell.Quote(group), tc.name))
 	}
 	return errors.Join(errs...)
+}
+
+// deleteCopied deletes a group's offsets in a topic of the target, if a copy stored them all. The
+// end of this copy stores again those that the source still has.
+func (t *copyJob) deleteCopied(ctx context.Context, group, topic string) (bool, error) {
+	copied, err := t.copiedOffsets(ctx, group)
+	maps.DeleteFunc(copied, func(p stream.Partition, _ bool) bool { return p.Topic != topic })
+	if err != nil || len(copied) == 0 || slices.Contains(slices.Collect(maps.Values(copied)), false) {
+		return false, err
+	}
+
+	if err := t.to.Transport().DeleteOffsets(ctx, group, topic); err != nil {
+		return false, fmt.Errorf("deleting the offsets of group %q, which the source no longer has: %w", group, err)
+	}
+	t.warn("group %q no longer has offsets of topic %s in the source, so they were deleted in the target",
+		group, topic)
+	return true, nil
+}
+
+// copiedOffsets returns, for each partition in which a group has an offset in the target, whether a
+// copy stored it. It returns nil if the target cannot tell.
+func (t *copyJob) copiedOffsets(ctx context.Context, group string) (map[stream.Partition]bool, error) {
+	if lookUp := t.to.Transport().Traits().CopiedOffsets; lookUp != nil {
+		return lookUp(ctx, group)
+	}
+	return nil, nil
 }
 
 // findLeftovers returns the names of the groups with leftovers, by topic.

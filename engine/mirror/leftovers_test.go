@@ -29,6 +29,9 @@ func TestOffsetsThatTheSourceHasDeleted(t *testing.T) {
 				_, err := mirror.Copy(ctx, from.Client, to.Client, mirror.Options{})
 				require.NoError(t, err)
 
+				if kind == "consumer" { // the copy cannot tell who has stored this offset
+					require.NoError(t, to.SetOffsets(ctx, "g", map[stream.Partition]int64{a: 1}))
+				}
 				if deleted == "group" {
 					require.NoError(t, from.DeleteGroup(ctx, "g"))
 				} else {
@@ -51,6 +54,41 @@ func TestOffsetsThatTheSourceHasDeleted(t *testing.T) {
 			})
 		}
 	}
+}
+
+// An expiry deletes offsets as a command does.
+func TestRefreshDeletesTheOffsetsThatItHadCopied(t *testing.T) {
+	t.Parallel()
+	a, b := stream.Partition{Topic: "a"}, stream.Partition{Topic: "b"}
+	ctx, from, to := t.Context(), directory(t), directory(t)
+	h := createTopic(t, from.Client, "a", nil, record.Record{})
+	createTopic(t, from.Client, "b", nil, record.Record{})
+	for _, group := range []string{"g", "copied by 1.7"} {
+		require.NoError(t, from.SetOffsets(ctx, group, map[stream.Partition]int64{a: 1, b: 1}))
+	}
+	refresh := func() mirror.Report {
+		report, err := mirror.Copy(ctx, from.Client, to.Client, mirror.Options{})
+		require.NoError(t, err)
+		return report
+	}
+	refresh()
+	require.NoError(t, to.SetOffsets(ctx, "copied by 1.7", map[stream.Partition]int64{a: 1, b: 1}))
+	refresh()
+
+	require.NoError(t, from.Transport().DeleteOffsets(ctx, "g", "a"))
+	require.NoError(t, from.DeleteGroup(ctx, "copied by 1.7"))
+	_, err := h.Append(ctx, record.Record{})
+	require.NoError(t, err)
+	report := refresh()
+	assert.Equal(t, mirror.Partition{Topic: "a", Records: 2, Before: 1}, report.Partitions[0])
+	assert.Len(t, report.Warnings, 3)
+
+	for group, want := range map[string]map[stream.Partition]int64{"g": {b: 1}, "copied by 1.7": {}} {
+		got, err := to.Transport().Committed(ctx, group)
+		require.NoError(t, err)
+		assert.Equal(t, want, got)
+	}
+	assert.Empty(t, refresh().Warnings)
 }
 
 func TestSkippedGroupKeepsItsOffsetsInTheTarget(t *testing.T) {

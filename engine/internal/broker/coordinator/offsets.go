@@ -15,6 +15,8 @@ type OffsetMetadata struct {
 	// the encoded delivery state of the in-flight records; see package share.
 	Version    int64  `json:"version,omitempty"`
 	Deliveries string `json:"deliveries,omitempty"`
+	// Copied marks an offset that a copy from another log has stored. Any later commit clears it.
+	Copied bool `json:"copied,omitempty"`
 }
 
 // noMetadata is stored with an offset that was committed without a metadata string or a leader epoch.
