@@ -41,6 +41,10 @@ var swarmBugs = []change{
 	{"commits-reset-on-load", "resets a group's commits to 0 when its coordinator loads them", "internal/broker/coordinator/shard.go",
 		"h.lastActive = g.changedAt",
 		"h.lastActive = g.changedAt\nfor p, at := range h.committed {\nat.Offset = 0\nh.committed[p] = at\n}"},
+	{"short-log-leads", "lets a log that has lost records lead without rewinding its groups", "node/suspect_log.go",
+		"if d.isSuspect() && !rewound &&", "if false && !rewound &&"},
+	{"rewind-too-far", "rewinds the groups of a suspect log to offset 0", "service/group_check.go",
+		"End: end,", "End: end * 0,"},
 }
 
 var logBugs = []change{
