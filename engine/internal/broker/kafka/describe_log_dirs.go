@@ -5,7 +5,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"logbook/engine/internal/storage/disk"
 	"logbook/engine/metadata"
 	"logbook/engine/service"
 )
@@ -18,7 +17,7 @@ func (c *conn) handleDescribeLogDirs(q *kmsg.DescribeLogDirsRequest) *kmsg.Descr
 	}
 	dir := kmsg.NewDescribeLogDirsResponseDir()
 	dir.Dir = c.f.svc.Dir()
-	dir.TotalBytes, dir.UsableBytes = disk.Space(dir.Dir)
+	dir.TotalBytes, dir.UsableBytes = c.f.Volume()
 	wanted := func(p service.Partition) bool {
 		if q.Topics == nil {
 			return true

@@ -17,7 +17,6 @@ import (
 	"logbook/engine/internal/broker/admission"
 	"logbook/engine/internal/broker/audit"
 	"logbook/engine/internal/defaults"
-	"logbook/engine/internal/storage/disk"
 	_ "logbook/engine/record/compression" // registers all compression codecs
 	"logbook/engine/service"
 )
@@ -212,7 +211,7 @@ func (f *Server) Requests() map[string]int64 {
 }
 
 // Volume returns the total and free bytes of the data directory's file system, or -1 if they are unknown.
-func (f *Server) Volume() (total, free int64) { return disk.Space(f.svc.Dir()) }
+func (f *Server) Volume() (total, free int64) { return f.svc.DiskSpace() }
 
 // Connections returns the number of open connections.
 func (f *Server) Connections() int {

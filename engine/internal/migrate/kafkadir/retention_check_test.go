@@ -46,9 +46,9 @@ func TestRetentionCheckAgainstASimulatedKafka(t *testing.T) {
 	for seed := range uint64(120) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		limit, overridden := retentionLimits[seed%2], seed%4 < 2
-		ms, bytes := int64(-1), int64(-1)
+		ms, bytes := (10+random.Int64N(150))*60_000, int64(-1)
 		value := &ms
-		if ms = (10 + random.Int64N(150)) * 60_000; limit.setting == "retention.bytes" {
+		if limit.setting == "retention.bytes" {
 			ms, bytes, value = -1, 200+random.Int64N(20_000), &bytes
 		}
 
