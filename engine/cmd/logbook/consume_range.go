@@ -18,6 +18,12 @@ import (
 // explainOutOfRange returns the error for a member that cannot go on. Its command resets each of
 // the member's partitions that is out of range, and no other.
 func (c *consumeCmd) explainOutOfRange(cmd *cobra.Command, t stream.Transport, m *stream.Member, first *stream.OutOfRangeError) error {
+	if at, ok := rewoundCommit(cmd.Context(), t, c.group, first); ok {
+		err := fmt.Errorf("group %s: %s has lost its records from offset %d on, which this command had read",
+			c.group, first.Partition, first.After)
+		return &hintedError{err, exitFailed, fmt.Sprintf("run the command again; the group continues at offset %d", at)}
+	}
+
 	others := slices.DeleteFunc(m.Assignment(), func(p stream.Partition) bool { return p == first.Partition })
 	all := append(findOutOfRange(cmd.Context(), t, c.group, others), first)
 	slices.SortFunc(all, func(a, b *stream.OutOfRangeError) int { return a.Partition.Compare(b.Partition) })
@@ -51,6 +57,17 @@ func (c *consumeCmd) explainOutOfRange(cmd *cobra.Command, t stream.Transport, m
 	err := fmt.Errorf("group %s: offset %d of %s is out of range (%d to %d)",
 		c.group, first.Position, first.Partition, first.First, first.After-1)
 	return &hintedError{err, exitFailed, strings.Join(lines, "\n  ")}
+}
+
+// rewoundCommit returns the group's commit if only the member is beyond the end of a partition, as
+// after the broker has rewound the group.
+func rewoundCommit(ctx context.Context, t stream.Transport, group string, e *stream.OutOfRangeError) (int64, bool) {
+	ctx, cancel := context.WithTimeout(ctx, suggestionTimeout)
+	defer cancel()
+
+	committed, _ := t.Committed(ctx, group) // without it, the general advice applies
+	at, ok := committed[e.Partition]
+	return at, ok && e.Position > e.After && e.First <= at && at <= e.After
 }
 
 // findOutOfRange returns those of the partitions whose committed offsets cannot be fetched because

@@ -131,3 +131,26 @@ func TestBeyondTheEndAdvice(t *testing.T) {
 
 	assert.Equal(t, "0-0\n0-1\nnew\n2-1\n", mustRunCommand(t, "", "consume t --from-group g"+flags))
 }
+
+// A reset would make a group that the broker has rewound repeat or skip records.
+func TestRewoundGroupNeedsNoReset(t *testing.T) {
+	t.Parallel()
+	log, err := engine.Open(t.TempDir(), engine.Options{})
+	require.NoError(t, err)
+	defer log.Close()
+	h, err := log.CreateTopic(t.Context(), "t", 1, nil)
+	require.NoError(t, err)
+	_, err = h.Append(t.Context(), record.Record{})
+	require.NoError(t, err)
+	p := stream.Partition{Topic: "t"}
+	require.NoError(t, log.SetOffsets(t.Context(), "g", map[stream.Partition]int64{p: 1}))
+
+	for e, want := range map[stream.OutOfRangeError]bool{
+		{Partition: p, Position: 5, After: 1}:           true,
+		{Partition: p, Position: 5, After: 0}:           false, // the commit is among the reused offsets
+		{Partition: p, Position: 1, First: 2, After: 2}: false,
+	} {
+		_, got := rewoundCommit(t.Context(), log.Transport(), "g", &e)
+		assert.Equal(t, want, got, "%+v", e)
+	}
+}
