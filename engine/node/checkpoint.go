@@ -53,6 +53,20 @@ func (c *highWatermarkCheckpoint) get(p Partition) int64 {
 	return c.offsets[p.String()]
 }
 
+func (c *highWatermarkCheckpoint) has(p Partition) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	_, ok := c.offsets[p.String()]
+	return ok
+}
+
+// forget deletes a high watermark in memory. The next write persists that.
+func (c *highWatermarkCheckpoint) forget(p Partition) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.offsets, p.String())
+}
+
 // set updates a high watermark in memory. The next write persists it.
 func (c *highWatermarkCheckpoint) set(p Partition, hw int64) {
 	c.mu.Lock()

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 
 	"logbook/engine/commitlog"
+	"logbook/engine/failure"
+	"logbook/engine/internal/fault"
 	"logbook/engine/internal/storage/disk"
 	"logbook/engine/replica"
 	"logbook/engine/vfs"
@@ -38,6 +40,7 @@ type suspicion struct {
 	found   bool // there is evidence that holds however the log was fsynced
 	unclean bool // the log was not closed cleanly
 
+	waiting    bool   // it is to lead once the groups have been rewound
 	rewoundFor *int32 // the leader epoch for which the groups have been rewound
 	leaderEnd  *int64 // the log end offset that another leader first reported in leaderOf
 	leaderOf   int32
@@ -102,19 +105,26 @@ func (d *replicaDriver) markerPath() string { return filepath.Join(d.log.Dir(), 
 
 // awaitsRewind reports whether an assignment has to wait for a rewind, which it starts.
 func (d *replicaDriver) awaitsRewind(a replica.Assignment) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	s := &d.suspicion
+	s.waiting = false
 	if a.Leader != d.node.opt.ID {
 		return false
 	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
 
-	rewound := d.suspicion.rewoundFor != nil && *d.suspicion.rewoundFor == a.LeaderEpoch
+	rewound := s.rewoundFor != nil && *s.rewoundFor == a.LeaderEpoch
 	if d.isSuspect() && !rewound && d.node.opt.GroupCheck.Rewind(d.partition, a.LeaderEpoch, d.log.EndOffset()) {
+		s.waiting = true
 		return true
 	}
 	d.endSuspicion()
 	return false
 }
+
+// ErrAwaitsRewind is the problem of a suspect log that is to lead.
+var ErrAwaitsRewind = fault.New(failure.Unavailable, 0, "the log may have lost its last records, and is "+
+	"offline until its groups have been checked; give every partition of __groups a leader")
 
 // Rewound lets a suspect log lead in the epoch for which GroupCheck.Rewind was called.
 func (n *Node) Rewound(p Partition, epoch int32) {
@@ -151,13 +161,22 @@ func (d *replicaDriver) recordLeaderEnd(m replica.Message) {
 	}
 }
 
-// SuspectIfOlder makes a log suspect if it lacks a leader epoch in which this broker has led it.
-// That shows a backup. A crash right after an election leaves the same.
-func (n *Node) SuspectIfOlder(p Partition, led int32) {
+// SuspectIfOlder makes a partition's only log suspect if it lacks the last leader epoch in which this
+// broker was to lead it. That shows a backup, but a stop right after an election leaves the same. So
+// it counts only where the checkpoint cannot tell, as it can after a clean stop of the broker.
+func (n *Node) SuspectIfOlder(p Partition, led int32, stoppedCleanly bool) {
 	d, err := n.lookupOpen(p)
-	if err != nil || d.log.Adopted() || d.log.LatestEpoch() >= led {
-		return // the epochs of an adopted log are Apache Kafka's
+	if err != nil {
+		if !stoppedCleanly {
+			n.checkpoint.forget(p) // it may lag, and must not pass for exact after the next stop
+		}
+		return
 	}
+	// The epochs of an adopted log are Apache Kafka's.
+	if stoppedCleanly && n.checkpoint.has(p) || d.log.Adopted() || d.log.LatestEpoch() >= led {
+		return
+	}
+
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.suspicion.found = true

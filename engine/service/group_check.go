@@ -22,7 +22,7 @@ type groupCheck struct {
 
 	mu      sync.Mutex
 	waiting map[Partition]coordinator.LogEnd
-	since   time.Time // when the requests last succeeded or began; zero while none is under way
+	since   time.Time // when the requests began, or last succeeded or were reported; zero while none is under way
 }
 
 // suspectRestoredLogs compares the sole replicas with the metadata. They must be open.
@@ -35,7 +35,7 @@ func (s *Service) suspectRestoredLogs(image *metadata.Image) {
 		if a.Leader == replica.None {
 			a.LeaderEpoch-- // the loss of the leader began an epoch of its own
 		}
-		s.node.SuspectIfOlder(p, a.LeaderEpoch)
+		s.node.SuspectIfOlder(p, a.LeaderEpoch, s.control.store.WasClosedCleanly())
 	}
 }
 
@@ -113,10 +113,13 @@ func (c *groupCheck) currentEnds() []coordinator.LogEnd {
 
 func (c *groupCheck) logDelay(ends []coordinator.LogEnd, err error) {
 	c.mu.Lock()
-	waited := c.s.now().Sub(c.since)
+	overdue := c.s.now().Sub(c.since) >= rewindPatience
+	if overdue {
+		c.since = c.s.now()
+	}
 	c.mu.Unlock()
 
-	if waited >= rewindPatience {
+	if overdue {
 		c.s.events.Error("partitions that may have lost records stay offline until their groups can be "+
 			"rewound; give every partition of "+coordinator.GroupsTopic+" a leader",
 			"partitions", len(ends), "first", ends[0].Partition, "error", err)

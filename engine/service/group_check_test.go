@@ -11,6 +11,7 @@ import (
 
 	"logbook/engine/group"
 	"logbook/engine/internal/broker/coordinator"
+	"logbook/engine/node"
 	"logbook/engine/replica"
 	"logbook/engine/service"
 	"logbook/engine/vfs"
@@ -113,6 +114,7 @@ func TestRestoredLogWaitsForTheCoordinator(t *testing.T) {
 	b.advance(30 * time.Second)
 	_, err := b.produce(id, flights, "early")
 	require.Error(t, err)
+	assert.ErrorIs(t, maps.Collect(b.all[id].Replicas())[flights].Problem, node.ErrAwaitsRewind)
 
 	b.open(coordinator)
 	b.write(id, flights, "new")
@@ -323,6 +325,48 @@ func TestOldReplicaOnANewDiskRewindsItsGroups(t *testing.T) {
 	b.restoreFiles(id, partitionDir, backup)
 	b.open(id)
 
+	b.write(id, flights, "new")
+	assert.EqualValues(t, 5, b.commitOf("ahead").Offset)
+}
+
+func TestStopDuringAStartKeepsACommitBeyondTheEnd(t *testing.T) {
+	for _, kind := range []string{"quorum", "manual"} {
+		for steps := range 12 {
+			b, id := startSoleReplica(t, 1, kind)
+			b.commitAsKafkaClient("ahead", 42)
+			for range 2 {
+				b.kill(id)
+				b.open(id)
+				for range steps * steps {
+					b.step()
+				}
+				if kind == "manual" {
+					b.queue = nil
+				}
+			}
+
+			b.kill(id)
+			b.open(id)
+			b.write(id, flights, "new")
+			assert.EqualValues(t, 42, b.commitOf("ahead").Offset, "%s, after %d steps", kind, steps*steps)
+		}
+	}
+}
+
+// This is the runbook "Missing log on a single broker", after a crash that left the checkpoint behind.
+func TestLogThatWasMissingForOneRunRewindsItsGroups(t *testing.T) {
+	b, id := startSoleReplica(t, 1, "manual")
+	backup := b.copyDisk(id)
+	b.fill(id, 5)
+	b.commitAsKafkaClient("ahead", 10)
+
+	b.crash(id)
+	b.restoreFiles(id, partitionDir, vfs.NewMem())
+	b.open(id)
+	b.advance(time.Second)
+	b.kill(id)
+	b.restoreFiles(id, partitionDir, backup)
+	b.open(id)
 	b.write(id, flights, "new")
 	assert.EqualValues(t, 5, b.commitOf("ahead").Offset)
 }

@@ -13,9 +13,6 @@ import (
 // makes every log suspect, since the groups' commits may come from a later copy. It then removes
 // the file that says so, or a backup of the directory would carry the consent to a later restore.
 func (d *dataDir) takeOldCopyConsent() (bool, error) {
-	if !d.s.cfg.kind.RaftLog {
-		return false, nil
-	}
 	names, err := d.fs.ReadDir(d.path)
 	if err != nil || !slices.Contains(names, disk.OldCopyConsent) {
 		return false, err

@@ -26,6 +26,8 @@ type ReplicaReport struct {
 	Usable         bool         `json:"usable"`       // the log is intact and could serve as leader
 	Bytes          int64        `json:"bytes"`        // log size on disk
 	Problem        string       `json:"problem,omitempty"`
+	// AwaitsRewind means that the replica leads by itself once every group has a coordinator.
+	AwaitsRewind bool `json:"awaits_rewind,omitempty"`
 }
 
 // localReport describes this broker's replica.
@@ -38,6 +40,7 @@ func (s *Service) localReport(p Partition) ReplicaReport {
 	if st, err := s.node.Status(p); err == nil {
 		r.Role, r.HighWatermark, r.LogStartOffset, r.LogEndOffset = st.Role, st.HighWatermark, st.LogStartOffset, st.LogEndOffset
 		r.LeaderEpoch, r.ISR = st.Assignment.LeaderEpoch, st.Assignment.ISR
+		r.AwaitsRewind = errors.Is(st.Problem, node.ErrAwaitsRewind)
 		if st.Problem != nil && r.Problem == "" {
 			r.Problem = st.Problem.Error()
 		}

@@ -77,16 +77,17 @@ func (k *WriteBack) checkRetention(image *metadata.Image) error {
 			}
 		}
 		if len(topics) > 0 {
-			problems = append(problems, fmt.Sprintf("%s=%s would delete records of %s",
+			problems = append(problems, fmt.Sprintf("%s=%s would delete records of %s sooner than before",
 				limit.setting, defaults[limit.setting], abbreviate(topics)))
 			keep = append(keep, limit.flag+" 0")
 			apply = append(apply, limit.flag+" "+limit.format(value))
 		}
 	}
 	if len(problems) > 0 {
-		return fmt.Errorf("kafkadir: %s: Kafka's settings are stricter than those that Kafka or Logbook "+
-			"last ran with: %s. Nothing was deleted. To keep the records, start with `%s`; "+
-			"to apply Kafka's settings and delete them, start once with `%s`",
+		return fmt.Errorf("kafkadir: %s: the default retention in Kafka's settings is shorter than the one "+
+			"that Kafka or Logbook last applied: %s. Nothing was deleted. To keep the records, give `%s` "+
+			"or the earlier limits at every start, or correct Kafka's settings. "+
+			"To apply the shorter retention, start once with `%s`",
 			k.dir.Path, strings.Join(problems, ", and "), strings.Join(keep, " "), strings.Join(apply, " "))
 	}
 
@@ -203,7 +204,7 @@ func isTooLarge(segments []string, bytes int64, by time.Time) bool {
 
 func abbreviate(names []string) string {
 	const shown = 5
-	if len(names) <= shown {
+	if len(names) <= shown+1 {
 		return strings.Join(names, ", ")
 	}
 	return fmt.Sprintf("%s and %d more topics", strings.Join(names[:shown], ", "), len(names)-shown)
