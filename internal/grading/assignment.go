@@ -51,7 +51,7 @@ func (a *Assignment) findAnswers() {
 	for _, key := range a.handout.keys {
 		given, solution := a.handout.versions[key], solutions.last(key)
 		isTask := slices.ContainsFunc(given, func(d *Declaration) bool {
-			return d.isStub() || (solution != nil && solution.tokens != d.tokens)
+			return d.IsStub() || (solution != nil && solution.tokens != d.tokens)
 		})
 		if !isTask {
 			continue
@@ -114,7 +114,7 @@ func (a *Assignment) findCheck(key string) *check {
 // checkAnswers returns an error if a check leaves students nothing to do, or is theirs to write.
 func (a *Assignment) checkAnswers(k *check) error {
 	for _, name := range k.graded {
-		if a.answers[name] && !slices.ContainsFunc(a.handout.versions[name], (*Declaration).isStub) {
+		if a.answers[name] && !slices.ContainsFunc(a.handout.versions[name], (*Declaration).IsStub) {
 			return fmt.Errorf("%s: a cell tagged %q changes the check %s, so students could too; "+
 				"remove it from that cell", a.path, SolutionTag, name)
 		}

@@ -76,16 +76,8 @@ func usesAny(d *Declaration, s *scope) bool {
 	return slices.ContainsFunc(s.keys, func(key string) bool { return d.Uses[key] })
 }
 
-// grades reports whether the code calls lab.Grade or lab.Exercise, under any name of the package.
-func (e *excerpt) grades() bool {
-	imports := withImports([]cells.Import{{Path: labPackage}}, e.scope.imports)
-	return slices.ContainsFunc(imports, func(i cells.Import) bool {
-		prefix := strings.TrimPrefix(i.Identifier()+".", "..") // a dot import needs no prefix
-		return i.Path == labPackage && (e.uses[prefix+"Grade"] || e.uses[prefix+"Exercise"])
-	})
-}
-
-var labPackage = nbtest.ModulePath() + "/engine/lab"
+// grades reports whether the code calls lab.Grade or lab.Exercise.
+func (e *excerpt) grades() bool { return cells.Grades(e.uses, e.scope.imports) }
 
 // mayGrade is like grades, but also allows for a package of the course.
 func (e *excerpt) mayGrade() bool {
@@ -115,7 +107,7 @@ func (a *Assignment) checksOf(c *Cell, s *scope) (checks []*check) {
 		declares := len(nbtest.DeclaredBy(statement)) > 0
 
 		k := &check{isHidden: c.isHidden}
-		for _, argument := range nbtest.GradedChecks(statement) {
+		for _, argument := range cells.GradedChecks(statement, s.imports) {
 			k.graded = append(k.graded, types.ExprString(argument))
 		}
 		k.isCertain = k.graded != nil || (alone.grades() && !declares)

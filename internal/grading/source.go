@@ -44,9 +44,7 @@ func (d *Declaration) Name() string { return displayName(d.Keys[0]) }
 func displayName(key string) string { return strings.Replace(key, "~", ".", 1) }
 
 // MentionsYourTurn reports whether the declaration's code uses lab.YourTurn.
-func (d *Declaration) MentionsYourTurn() bool { return d.Uses[".YourTurn"] || d.Uses["YourTurn"] }
-
-func (d *Declaration) isStub() bool { return nbtest.IsStub(d.Declaration) }
+func (d *Declaration) MentionsYourTurn() bool { return cells.MentionsYourTurn(d.Uses) }
 
 // runsUnnamed reports whether d runs when the program starts, although no code can refer to it.
 func (d *Declaration) runsUnnamed() bool {

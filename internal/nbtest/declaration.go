@@ -5,39 +5,10 @@ import (
 	"go/token"
 	"go/types"
 	"regexp"
-	"slices"
 	"strings"
 
 	"logbook/internal/cells"
 )
-
-// runsAtInit reports whether d is an init function, or an initializer that may have an effect.
-func runsAtInit(d *cells.Declaration) bool {
-	return d.IsInit() || (d.Value != nil && mayHaveEffect(d.Value))
-}
-
-// mayHaveEffect reports whether evaluating e could do more than yield a value.
-func mayHaveEffect(e ast.Expr) (may bool) {
-	ast.Inspect(e, func(n ast.Node) bool {
-		switch n := n.(type) {
-		case *ast.FuncLit:
-			return false
-		case *ast.CallExpr:
-			name := types.ExprString(n.Fun)
-			_, isConversion := types.Universe.Lookup(name).(*types.TypeName)
-			may = may || (!isConversion && !slices.Contains([]string{"make", "new", "len", "[]byte", "errors.New"}, name))
-		case *ast.IndexExpr, *ast.SliceExpr, *ast.TypeAssertExpr:
-			may = true
-		case *ast.UnaryExpr:
-			may = may || n.Op == token.ARROW
-		case *ast.BinaryExpr:
-			_, isLiteral := n.Y.(*ast.BasicLit)
-			may = may || ((n.Op == token.QUO || n.Op == token.REM) && !isLiteral)
-		}
-		return true
-	})
-	return may
-}
 
 var testingName = regexp.MustCompile(`^(Test|Benchmark|Example|Fuzz)($|\P{Ll})`)
 

@@ -70,7 +70,7 @@ func (m *module) undefinedAdvice(p *program) string {
 	if !token.IsIdentifier(name) {
 		return ""
 	}
-	for use := range p.reached() {
+	for use := range p.reach(cells.Calls) {
 		if strings.HasPrefix(use, name+".") && !m.hasLogbook() {
 			return "; if that is a package, import it in the cell, or add its module to go.mod (for Logbook: " + addLogbook() + ")"
 		} else if strings.HasPrefix(use, name+".") {

@@ -18,10 +18,9 @@ func (s *step) runningCode() string {
 			parts = append(parts, p.Main.Text)
 		}
 
-		uses := p.reached()
-		isUsed := func(name string) bool { return uses[name] }
+		uses := p.reach(cells.MayNeed)
 		for _, d := range p.Declarations {
-			if slices.ContainsFunc(d.Names, isUsed) || uses[d.Receiver] || runsAtInit(d) || p.mayRun(d) {
+			if cells.MayNeed(uses, d) || p.starts(d) {
 				parts = append(parts, d.Text)
 			}
 		}

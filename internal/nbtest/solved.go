@@ -32,16 +32,18 @@ func (n *notebook) describeStatements() string {
 	var b strings.Builder
 	meanings := map[string]string{} // the last code for each name, other than an answer
 	stubs := map[string]bool{}
+	var imports []cells.Import
 	for _, c := range n.cells {
 		x, err := cells.Split(c.text).Parse()
 		if err != nil {
 			continue // it is a script, or its own test fails
 		}
 
+		imports = append(imports, cells.Imports(x.File)...)
 		for _, d := range x.Declarations(c.number) {
 			if key := d.Keys[0]; !c.isSolution() && !stubs[key] {
 				meanings[key] = Tokens(d.Text)
-				stubs[key] = IsStub(d)
+				stubs[key] = d.IsStub()
 			}
 		}
 		if x.Main == nil {
@@ -53,7 +55,7 @@ func (n *notebook) describeStatements() string {
 			for _, input := range WithInputs(x.Main.Body.List[:i+1]) {
 				key.WriteString(Tokens(x.Text(input)))
 			}
-			checks := GradedChecks(s)
+			checks := cells.GradedChecks(s, imports)
 			for _, check := range checks { // a new function under an old name is a new check
 				key.WriteString(meanings[types.ExprString(check)])
 			}

@@ -13,20 +13,6 @@ import (
 	"logbook/internal/cells"
 )
 
-// GradedChecks returns the arguments of a statement's own calls of lab.Exercise and lab.Grade.
-func GradedChecks(s ast.Stmt) (checks []ast.Expr) {
-	ast.Inspect(s, func(node ast.Node) bool {
-		if call, ok := node.(*ast.CallExpr); ok {
-			if name := types.ExprString(call.Fun); name == "lab.Exercise" || name == "lab.Grade" {
-				checks = append(checks, call.Args...)
-			}
-		}
-		_, isFunc := node.(*ast.FuncLit)
-		return !isFunc
-	})
-	return checks
-}
-
 // WithInputs returns the last of some statements, after the earlier ones that have one of the local
 // variables that it depends on.
 func WithInputs(statements []ast.Stmt) []ast.Stmt {
@@ -96,15 +82,4 @@ func Shorten(code string) string {
 		return string(line[:limit]) + "…"
 	}
 	return string(line)
-}
-
-// IsStub reports whether d is a function that ends in a panic with lab.YourTurn. A check may also
-// panic like that, but only under a condition.
-func IsStub(d *cells.Declaration) bool {
-	f, ok := d.Node.(*ast.FuncDecl)
-	return ok && f.Body != nil && slices.ContainsFunc(f.Body.List, func(s ast.Stmt) bool {
-		_, isCall := s.(*ast.ExprStmt)
-		uses := cells.Uses(s)
-		return isCall && uses["panic"] && (uses[".YourTurn"] || uses["YourTurn"])
-	})
 }

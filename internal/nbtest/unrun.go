@@ -53,7 +53,7 @@ func isRun(name string, steps []*step) bool {
 	return slices.ContainsFunc(steps, func(s *step) bool {
 		p := s.program
 		runs := func(d *cells.Declaration) bool { return d.Keys[0] == name && p.mayRun(d) }
-		return p != nil && (slices.ContainsFunc(p.Declarations, runs) || p.reached()[name])
+		return p != nil && (slices.ContainsFunc(p.Declarations, runs) || p.reach(cells.Calls)[name])
 	})
 }
 

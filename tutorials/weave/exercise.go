@@ -55,20 +55,10 @@ func (l *lesson) exerciseFiles() (map[string][]byte, error) {
 	}, nil
 }
 
-// needed returns the declarations that some code uses, directly or not. A type needs its methods.
+// needed returns the declarations that some code may need, directly or not.
 func (e *exercise) needed(uses map[string]bool) []*cells.Declaration {
-	isUsed := func(d *cells.Declaration) bool {
-		return uses[d.Receiver] || slices.ContainsFunc(d.Names, func(name string) bool { return uses[name] })
-	}
-	for size := 0; size != len(uses); {
-		size = len(uses)
-		for _, d := range e.all {
-			if isUsed(d) {
-				maps.Copy(uses, d.Uses)
-			}
-		}
-	}
-	return slices.DeleteFunc(slices.Clone(e.all), func(d *cells.Declaration) bool { return !isUsed(d) })
+	uses = cells.Reach(uses, e.all, cells.MayNeed)
+	return slices.DeleteFunc(slices.Clone(e.all), func(d *cells.Declaration) bool { return !cells.MayNeed(uses, d) })
 }
 
 // readersDeclarations returns the stub, and then what the lesson gives the reader to work with.

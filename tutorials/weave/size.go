@@ -47,7 +47,7 @@ func measure(l *lesson) size {
 		switch b.kind {
 		case code, output:
 			s.lines += countLines(b.text)
-			s.exercises += strings.Count(b.text, "lab.Grade(")
+			s.exercises += len(gradedChecks(b.text))
 		case prose:
 			for _, fenced := range fencedBlock.FindAllStringSubmatch(b.text, -1) {
 				s.lines += countLines(fenced[1])

@@ -120,10 +120,23 @@ func (s solution) pasteInto(l *lesson, code string) string {
 }
 
 // grades reports whether the cell prints the verdict of an exercise.
-func (c codeCell) grades() bool { return strings.Contains(c.mainText(), "lab.Grade(") }
+func (c codeCell) grades() bool { return len(gradedChecks(c.text)) > 0 }
+
+// gradedChecks returns the checks that the statements of a cell grade. A lesson imports package lab
+// under its own name.
+func gradedChecks(cell string) []ast.Expr {
+	x, err := cells.Split(cell).Parse()
+	if err != nil || x.Main == nil {
+		return nil // generating the test reports a cell that does not parse
+	}
+	return cells.GradedChecks(x.Main.Body, cells.Imports(x.File))
+}
 
 // isStub reports whether the cell has the placeholder of an exercise.
-func (c codeCell) isStub() bool { return strings.Contains(c.text, "lab.YourTurn(") }
+func (c codeCell) isStub() bool {
+	x, _ := cells.Split(c.text).ParsePartly()
+	return slices.ContainsFunc(x.Declarations(c.number), (*cells.Declaration).IsStub)
+}
 
 // mainText returns the cell's statements.
 func (c codeCell) mainText() string {
