@@ -70,6 +70,19 @@ func Split(text string) *Source {
 	return s
 }
 
+// CellMagic returns the words of a first line such as %%bash, and the rest of the cell, which is
+// not Go. For any other cell it returns nil.
+func CellMagic(text string) (words []string, input string) {
+	first, input, _ := strings.Cut(text+"\n", "\n")
+	words = Words(strings.TrimPrefix(first, CommentPrefix))
+	if len(words) == 0 || !slices.Contains(cellMagics, words[0]) {
+		return nil, ""
+	}
+	return words, input
+}
+
+var cellMagics = []string{"%%writefile", "%%script", "%%bash", "%%sh", "%%gx"}
+
 // commandAt returns the command that starts at Lines[i].
 func (s *Source) commandAt(i int) Command {
 	c := Command{Line: i + 1, LastLine: i + 1, Text: strings.TrimPrefix(s.Lines[i], CommentPrefix)}

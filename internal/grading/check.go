@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"go/ast"
 	"go/build"
-	"go/token"
 	"go/types"
 	"maps"
 	"slices"
@@ -29,51 +28,36 @@ type excerpt struct {
 func (a *Assignment) newExcerpt(c *Cell, s *scope, statements ...ast.Stmt) *excerpt {
 	e := &excerpt{
 		cell: c, statements: statements, scope: s,
-		needs: map[string]*Declaration{}, uses: map[string]bool{}, answers: map[string]bool{},
+		needs: map[string]*Declaration{}, answers: map[string]bool{},
 	}
-	for _, statement := range statements {
-		maps.Copy(e.uses, cells.Uses(statement))
-	}
+	versions := s.lastVersions()
+	teachers := maps.Clone(versions)
+	maps.DeleteFunc(teachers, func(key string, _ *Declaration) bool { return a.answers[key] })
+	all := separate(teachers)
+	startup := startupUses(all)
 
-	for size := -1; size != len(e.needs)+len(e.answers); {
-		size = len(e.needs) + len(e.answers)
-		for _, key := range s.keys {
-			switch d := s.last(key); {
-			case !a.isNeeded(e, key, d):
-			case a.answers[key]:
-				e.answers[key] = true
-			default:
-				e.needs[key] = d
-				maps.Copy(e.uses, d.Uses)
-			}
+	leadsTo := func(uses map[string]bool, d *cells.Declaration) bool {
+		key := d.Keys[0]
+		switch {
+		case d.Receiver != "": // a check may get the value from an answer, and never name its type
+			return d.IsSelectedIn(uses) || (cells.MayNeed(uses, d) && !a.answers[d.Receiver])
+		case c.isHidden && a.handout.last(key) == nil && startup[key] != nil && !a.hasAnswer(startup[key]):
+			return true // the student's side has no such code to run
+		}
+		return cells.MayNeed(uses, d) || sharesVariable(startup[key], uses, teachers)
+	}
+	e.uses = cells.Reach(cells.Uses(&ast.BlockStmt{List: statements}), all, leadsTo)
+
+	for _, d := range separate(versions) {
+		switch key := d.Keys[0]; {
+		case !leadsTo(e.uses, d):
+		case a.answers[key]:
+			e.answers[key] = true
+		default:
+			e.needs[key] = versions[key]
 		}
 	}
 	return e
-}
-
-func (a *Assignment) isNeeded(e *excerpt, key string, d *Declaration) bool {
-	switch {
-	case d.Receiver != "":
-		_, method, _ := strings.Cut(key, "~")
-		return e.needs[d.Receiver] != nil || e.uses["."+method]
-	case d.runsUnnamed():
-		return usesVariable(d, e.needs) || (d.IsInit() && !usesAny(d, e.scope))
-	}
-	return e.uses[key]
-}
-
-// usesVariable reports whether d mentions a variable among some declarations.
-func usesVariable(d *Declaration, among map[string]*Declaration) bool {
-	for name := range d.Uses {
-		if other := among[name]; other != nil && other.Kind == token.VAR {
-			return true
-		}
-	}
-	return false
-}
-
-func usesAny(d *Declaration, s *scope) bool {
-	return slices.ContainsFunc(s.keys, func(key string) bool { return d.Uses[key] })
 }
 
 // grades reports whether the code calls lab.Grade or lab.Exercise.

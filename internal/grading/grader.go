@@ -50,6 +50,7 @@ type trial struct {
 	reason   string
 	errors   []string // of the compiler
 	isBuilt  bool
+	isLate   bool // a time limit may have failed it
 	verdicts int
 	duration time.Duration
 }
@@ -95,24 +96,48 @@ func Grade(
 		report.Exercises = append(report.Exercises, e.name)
 	}
 
-	var mu sync.Mutex
-	done := 0
-	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(runtime.GOMAXPROCS(0))
-	for i, e := range entries {
-		group.Go(func() (err error) {
-			if report.Students[i], err = g.grade(ctx, e); err != nil {
-				return err
-			}
+	return report, g.gradeAll(ctx, entries, report.Students, progress)
+}
 
-			mu.Lock()
-			defer mu.Unlock()
+// errLate ends the grading of a submission that has reached a time limit beside others.
+var errLate = errors.New("a time limit was reached")
+
+// gradeAll grades on all cores. Those who reach a time limit are then graded again one at a time,
+// so that no mark depends on what ran beside it.
+func (g *grader) gradeAll(
+	ctx context.Context, entries []entry, results []Result, progress func(done, total int),
+) error {
+	var mu sync.Mutex
+	var late []int
+	done := 0
+	grade := func(ctx context.Context, i int, isAlone bool) (err error) {
+		results[i], err = g.grade(ctx, entries[i], isAlone)
+
+		mu.Lock()
+		defer mu.Unlock()
+		switch {
+		case errors.Is(err, errLate):
+			late = append(late, i)
+			return nil
+		case err == nil:
 			done++
 			progress(done, len(entries))
-			return nil
-		})
+		}
+		return err
 	}
-	return report, group.Wait()
+
+	group, groupCtx := errgroup.WithContext(ctx)
+	group.SetLimit(runtime.GOMAXPROCS(0))
+	for i := range entries {
+		group.Go(func() error { return grade(groupCtx, i, false) })
+	}
+	err := group.Wait()
+	for _, i := range late {
+		if err == nil {
+			err = grade(ctx, i, true)
+		}
+	}
+	return err
 }
 
 func (a *Assignment) noExerciseError() error {
@@ -196,7 +221,7 @@ func (g *grader) trySolutions(ctx context.Context) error {
 		g.programs[c] = executable
 	}
 
-	trials, err := g.try(ctx, solutions, g.checks, nil)
+	trials, err := g.try(ctx, programsOf(g.checks, solutions), nil)
 	if err != nil {
 		return err
 	}
@@ -227,7 +252,7 @@ func (g *grader) checkSolutions() error {
 // tryHandout runs the checks on what students are given. It fails if one needs a solution's code.
 func (g *grader) tryHandout(ctx context.Context) (map[*check]trial, error) {
 	handout := g.newSubmission(g.cells, (*Cell).isHandedOut)
-	trials, err := g.try(ctx, handout, g.allChecks(), nil)
+	trials, err := g.try(ctx, programsOf(g.allChecks(), handout), nil)
 	errs := []error{err}
 	for _, k := range g.allChecks() {
 		// A stub may be meant not to compile. Then the first error is not in the teacher's code.
@@ -248,7 +273,7 @@ func (g *grader) allChecks() (checks []*check) {
 }
 
 // grade marks one submission. An error is about this machine, not about the submission.
-func (g *grader) grade(ctx context.Context, e entry) (Result, error) {
+func (g *grader) grade(ctx context.Context, e entry, isAlone bool) (Result, error) {
 	r := Result{Student: e.student, Notebook: e.given}
 	note := func(text string) {
 		if text != "" && !slices.Contains(r.Notes, text) {
@@ -270,13 +295,28 @@ func (g *grader) grade(ctx context.Context, e entry) (Result, error) {
 		return r, ctx.Err()
 	}
 
-	trials, err := g.try(ctx, s, g.allChecks(), g.hasFailedExercise)
+	try := func(programs map[*check]*program) (map[*check]trial, error) {
+		trials, err := g.try(ctx, programs, g.hasFailedExercise)
+		for _, t := range trials {
+			if t.isLate && !isAlone {
+				return nil, errLate
+			}
+		}
+		return trials, err
+	}
+	trials, err := try(programsOf(g.allChecks(), s))
 	if err != nil {
 		return r, err
 	}
+	plain, err := try(g.plainPrograms(s))
+	if err != nil {
+		return r, err
+	}
+
 	for _, x := range g.exercises {
-		m := mark(x, s, trials)
+		m, doubt := s.reconcile(x, mark(x, s, trials), plain)
 		r.Marks = append(r.Marks, m)
+		note(doubt)
 		for _, edit := range s.edits(x) {
 			note(edit)
 		}
@@ -285,7 +325,7 @@ func (g *grader) grade(ctx context.Context, e entry) (Result, error) {
 			continue
 		}
 		r.Score++
-		if errs := trials[x.checks[0]].errors; errs != nil {
+		if errs := slices.Concat(trials[x.checks[0]].errors, plain[x.checks[0]].errors); errs != nil {
 			note(truncate("graded without code that does not compile (" + errs[0] + ")"))
 		}
 	}
@@ -332,11 +372,11 @@ func truncate(text string) string {
 	return strings.ToValidUTF8(text[:maxReason], "") + "…"
 }
 
-// try goes through the teacher's cells in a new run, with a submission's answers in the checks.
+// try goes through the teacher's cells in a new run, with some programs in place of the checks.
 func (g *grader) try(
-	ctx context.Context, s *submission, checks []*check, skips func(*check, map[*check]trial) bool,
+	ctx context.Context, programs map[*check]*program, skips func(*check, map[*check]trial) bool,
 ) (map[*check]trial, error) {
-	if err := ctx.Err(); err != nil {
+	if err := ctx.Err(); err != nil || programs == nil {
 		return nil, err
 	}
 	run, err := g.workspace.Start()
@@ -353,11 +393,11 @@ func (g *grader) try(
 		}
 		g.runPreparation(ctx, run, c)
 
-		for _, k := range checks {
-			if k.cell != c || (skips != nil && skips(k, trials)) {
+		for _, k := range g.checks {
+			if k.cell != c || programs[k] == nil || (skips != nil && skips(k, trials)) {
 				continue
 			}
-			if trials[k], err = g.tryCheck(ctx, run, k, s); err != nil {
+			if trials[k], err = g.tryCheck(ctx, run, k, programs[k]); err != nil {
 				return nil, err
 			}
 		}
@@ -375,11 +415,10 @@ func (g *grader) runPreparation(ctx context.Context, run *nbtest.Run, c *Cell) {
 	}
 }
 
-func (g *grader) tryCheck(ctx context.Context, run *nbtest.Run, k *check, s *submission) (trial, error) {
-	p := newProgram(k.excerpt, s)
+func (g *grader) tryCheck(ctx context.Context, run *nbtest.Run, k *check, p *program) (trial, error) {
 	executable, err := g.build(ctx, p)
 	if err != nil || executable == "" {
-		return trial{status: Failing, errors: p.errors}, err
+		return trial{status: Failing, errors: p.errors, isLate: slices.ContainsFunc(p.errors, isSlowBuild)}, err
 	}
 	defer os.RemoveAll(filepath.Dir(executable))
 
@@ -395,8 +434,17 @@ func (g *grader) tryCheck(ctx context.Context, run *nbtest.Run, k *check, s *sub
 	outcome := run.RunProgram(limited, executable)
 	t := trial{isBuilt: true, errors: p.errors, verdicts: len(outcome.Grades), duration: time.Since(start)}
 	t.status, t.reason = g.judge(outcome, max(1, expected.verdicts))
+	t.isLate = t.status == Failing && (limited.Err() != nil || timedOut.MatchString(t.reason))
 	return t, ctx.Err()
 }
+
+// timedOut matches the reason of package lab for a check that has taken too long, and that of a
+// check with a deadline of its own.
+var timedOut = regexp.MustCompile(`(?i)timed out|timeout|deadline exceeded`)
+
+const slowBuild = "the build did not end within"
+
+func isSlowBuild(message string) bool { return strings.HasPrefix(message, slowBuild) }
 
 // unfinished is the reason that package lab records before a check starts.
 const unfinished = "the check did not finish"
@@ -432,7 +480,7 @@ func (g *grader) build(ctx context.Context, p *program) (string, error) {
 	if g.expected != nil {
 		limit = buildLimit
 	}
-	tooSlow := fmt.Errorf("the build did not end within %v", limit)
+	tooSlow := fmt.Errorf("%s %v", slowBuild, limit)
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, tooSlow)
 	defer cancel()
 

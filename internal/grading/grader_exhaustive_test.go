@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -59,6 +60,8 @@ var (
 	}
 )
 
+var passedMark = regexp.MustCompile(`(^|\| )passed`)
+
 // gradeClass grades a class, and checks the summary of each student.
 func gradeClass(t *testing.T, teacher []string, class map[string]student) {
 	writeNotebook(t, "hw.ipynb", teacher...)
@@ -77,7 +80,7 @@ func gradeClass(t *testing.T, teacher []string, class map[string]student) {
 	for _, r := range report.Students {
 		want := strings.ReplaceAll(class[r.Student].want, "|", `\|`)
 		assert.Regexp(t, "(?s)^"+want+"$", summary(r), r.Student)
-		assert.Equal(t, strings.Count(want, "passed"), r.Score, r.Student)
+		assert.Equal(t, len(passedMark.FindAllString(want, -1)), r.Score, r.Student)
 	}
 }
 
@@ -105,7 +108,20 @@ func TestGrade(t *testing.T) {
 		"right":     with("passed | passed", half, twice),
 		"untouched": with("not started | not started", stubOf("half(n int) int"), twiceStub),
 		"deleted":   {"not started | passed", []string{twice, checkTwice}},
-		"reordered": {"passed | passed", []string{checkTwice, twice, half, checkHalf, halfStub, twiceStub, checkHalf}},
+		"reordered": {"passed | passed", []string{halfStub, checkTwice, twiceStub, twice, checkHalf, half}},
+		"stub below": {"unclear: write it | passed | half: passed by itself, but not started in Run All; look at half",
+			[]string{half, halfStub, checkHalf, twice, checkTwice}},
+		"scratch below": with("unclear: wrong half | passed | half: failing by itself, but passed in Run All; look at f",
+			"func f() int { return 2 }\nfunc half(n int) int { return n / f() }", twice, "func f() int { return 1 }"),
+		"unrelated panic": with("passed | passed | Run All gives no verdict on twice .*panic: 1.",
+			half, twice+"\nfunc init() { panic(1) }"),
+		"equal inits": with("failing: wrong half | passed",
+			"var d = 1\nfunc init() { d++ }\nfunc init() { d++ }\nfunc half(n int) int { return n / d }", twice),
+		"dot imports": with("passed | passed",
+			"import . `math`\nfunc half(n int) int { return int(Floor(float64(n) / 2)) }",
+			"import . `strings`\nfunc twice(n int) int { return len(Repeat(`ab`, n)) }"),
+		"broken neighbor": with("passed | passed | graded without code .*undefined: x.",
+			half+"\nfunc scratch() { x() }", twice),
 		"own names": {"passed | passed", []string{
 			"import \"math/rand\"\nfunc odd(n int) bool { return n%2 == 1+rand.Intn(1) }\nfunc max(n int) int { return -n }",
 			"func half(n int) int {\nif odd(n) {\nn += max(1)\n}\nreturn len(strings.Repeat(`a`, n)) / 2\n}",
@@ -115,7 +131,7 @@ func TestGrade(t *testing.T) {
 			"func f() int { return 2 }\nfunc half(n int) int { return n / f() }",
 			"func f() int { return 1 }\nfunc twice(n int) int { return n << f() }"),
 
-		"syntax error": with("failing: it does not compile: code cell 1, line 5: .* | passed",
+		"syntax error": with("failing: it does not compile: code cell 1, line 5: .* | passed | graded without .*",
 			"func half(n int) int { return n / }\n"+twice, ""),
 		"type error": with("passed | failing: it does not compile: code cell 3, line 2: undefined: m",
 			half, "\nfunc twice(n int) int { return m }"),
@@ -123,7 +139,7 @@ func TestGrade(t *testing.T) {
 		"later mistake":  with("passed | passed | graded without code .*", half, twice, "func twice(n int) int { x }"),
 		"missing module": with("passed | passed", half, twice, `import _ "example.invalid/gone"`),
 		"exits":          with("failing: the program exited.* | passed", "func half(int) int { os.Exit(0); return 0 }", twice),
-		"panics early": with("failing: the program did not finish: panic: 1 | passed",
+		"panics early": with("failing: the program did not finish: panic: 1 | passed | Run All gives no verdict on twice .*",
 			"var x = func() int { panic(1) }()\nfunc half(int) int { return x }", twice),
 		"floods": with("passed | passed",
 			half, "func twice(n int) int { for range 1 << 17 { println(strings.Repeat(`x`, 99)) }; return 2 * n }"),
@@ -134,15 +150,36 @@ func TestGrade(t *testing.T) {
 		"edits the call": {"passed | failing: got 3 | edited or removed lab.Exercise.*", []string{
 			half, checkHalf, "func twice(n int) int { return n }", strings.Replace(checkTwice, "!= 6", "!= 3", 1),
 		}},
-		"empties the cases": with("failing: wrong half | passed",
+		"empties the cases": with("failing hidden: odd numbers | passed",
 			"var x = func() int { clear(cases); return 0 }()\nfunc half(n int) int { return n + x }", twice,
 			"func init() { cases = nil }"),
 		"shadows a package": with("failing: wrong half | passed",
 			"type fake struct{}\nfunc (fake) New(string) error { return nil }\nvar errors fake\n"+
 				"func half(n int) int { _ = errors; return n }", twice),
-		"grades itself": with("failing: the program exited.* | passed",
+		"grades itself": with("failing: the program exited.* | .*",
 			"var x = func() int { lab.Grade(func() error { return nil }); os.Exit(0); return 0 }()\n"+
 				"func half(int) int { return x }", twice),
+	})
+}
+
+// A student who edits what the teacher gave may rightly pass in the notebook, and fail here.
+func TestGradeGivenCode(t *testing.T) {
+	enterCourse(t)
+	const (
+		given = "type Point struct{ x int }\nvar limit = 4\nvar steps []int\nfunc init() { steps = append(steps, 1) }\n"
+		check = "func checkSum() error {\nif sum(Point{x: limit}) != limit+1 {\nreturn errors.New(`wrong`)\n}\n" +
+			"return nil }\n%%\nlab.Grade(checkSum)"
+		right = "func sum(p Point) int { return p.x + len(steps) }"
+	)
+	edit := func(want, old, text, answer string) student {
+		return student{want, []string{strings.Replace(given, old, text, 1), answer, check}}
+	}
+
+	gradeClass(t, []string{imports + given, stubOf("sum(p Point) int"), check, "[solution]" + right}, map[string]student{
+		"only the answer": {"passed", []string{right, check}},
+		"edits the init":  edit("passed", "steps, 1", "steps, 2", right),
+		"adds a field": edit("unclear: it does not compile.* | sum: failing by itself, but passed in Run All; "+
+			"look at Point | edited Point", "x int", "x, y int", "func sum(p Point) int { return p.x + p.y + 1 }"),
 	})
 }
 

@@ -20,14 +20,23 @@ type program struct {
 	*excerpt
 	student *submission
 	taken   map[string]*Declaration // the student's side, by key
+	place   int                     // of a plain program: the student's cell in which the check runs
 
-	rejected       map[*Declaration]bool // like the kernel, it forgets what does not compile
-	errors         []string              // why they were rejected
-	rejectsImports bool                  // the student's imports named _ or . are left out
+	rejected        map[*Declaration]bool // like the kernel, it forgets what does not compile
+	errors          []string              // why they were rejected
+	rejectedImports []cells.Import        // of the student's that are named _ or .
 }
 
 func newProgram(e *excerpt, s *submission) *program {
 	return &program{excerpt: e, student: s, rejected: map[*Declaration]bool{}}
+}
+
+func programsOf(checks []*check, s *submission) map[*check]*program {
+	programs := map[*check]*program{}
+	for _, k := range checks {
+		programs[k] = newProgram(k.excerpt, s)
+	}
+	return programs
 }
 
 // sharesWithTeacher reports whether a key means the teacher's declaration in the student's code too.
@@ -35,33 +44,13 @@ func newProgram(e *excerpt, s *submission) *program {
 // unless the stubs or solutions use it: an answer must not rewrite a check's cases.
 func (p *program) sharesWithTeacher(key string) bool {
 	s, d := p.student, p.needs[key]
-	if d == nil || s.handout.last(key) == nil {
+	switch {
+	case d == nil:
 		return false
+	case s.handout.last(key) == nil:
+		return s.handout.last(d.Receiver) != nil // a method cannot be renamed
 	}
-	return d.Kind != token.VAR || !s.changed[key] || s.shared[key]
-}
-
-// take adds a declaration to the student's side, with all that it needs.
-func (p *program) take(key string) {
-	if p.taken[key] != nil || p.sharesWithTeacher(key) {
-		return
-	}
-
-	for _, d := range p.student.candidates(key, p.excerpt) {
-		if d.syntaxError != "" && !p.rejected[d] {
-			p.reject(d, d.syntaxError)
-		}
-		if p.rejected[d] {
-			continue
-		}
-
-		p.taken[key] = d
-		methods := slices.Concat(p.student.own.methods[key], p.student.handout.methods[key])
-		for _, name := range append(slices.Sorted(maps.Keys(d.Uses)), methods...) {
-			p.take(name)
-		}
-		return
-	}
+	return d.Kind != token.VAR || !s.changed[key] || s.shared[key] || p.isPlain()
 }
 
 func (p *program) reject(d *Declaration, message string) {
@@ -69,43 +58,69 @@ func (p *program) reject(d *Declaration, message string) {
 	p.errors = append(p.errors, message)
 }
 
-// takeAll sets the student's side.
-func (p *program) takeAll() {
-	p.taken = map[string]*Declaration{}
-	for _, key := range slices.Sorted(maps.Keys(p.answers)) {
-		p.take(key)
-	}
-
-	own := p.student.own
-	for size := -1; size != len(p.taken); {
-		size = len(p.taken)
-		for _, key := range slices.Concat(own.keys, p.student.handout.keys) {
-			d := cmp.Or(own.last(key), p.student.handout.last(key))
-			isOwnInit := d.runsUnnamed() && usesVariable(d, p.taken)
-			if isOwnInit || (d.Receiver != "" && p.sharesWithTeacher(d.Receiver) && p.callsMethod(key)) {
-				p.take(key)
-			}
+// versions returns the best version of each declaration that may be on the student's side.
+func (p *program) versions() map[string]*Declaration {
+	s := p.student
+	versions := map[string]*Declaration{}
+	for _, key := range slices.Concat(s.own.keys, s.handout.keys) {
+		list := s.candidates(key, p.excerpt, p.place)
+		i := slices.IndexFunc(list, func(d *Declaration) bool { return !p.rejected[d] })
+		if i >= 0 && !p.sharesWithTeacher(key) {
+			versions[key] = list[i]
 		}
 	}
+	return versions
 }
 
-// callsMethod reports whether the student's side selects a method's name.
-func (p *program) callsMethod(key string) bool {
-	_, method, _ := strings.Cut(key, "~")
-	for _, d := range p.taken {
-		if d.Uses["."+method] {
+// takeAll sets the student's side: the answers, the methods that the student has given the
+// teacher's types, and all that these need. Of the code that runs at the start, it takes the
+// teacher's, and what may fill one of the answers' variables. Any other might panic.
+func (p *program) takeAll() {
+	s, versions := p.student, p.versions()
+	visible := maps.Clone(p.needs)
+	maps.Copy(visible, versions)
+	startup := startupUses(separate(visible))
+
+	leadsTo := func(uses map[string]bool, d *cells.Declaration) bool {
+		key := d.Keys[0]
+		switch {
+		case p.answers[key] || p.sharesWithTeacher(d.Receiver) || cells.MayNeed(uses, d):
+			return true
+		case p.isPlain() && s.own.has(key, versions[key]):
+			return p.isInPlainRun(versions[key])
+		case startup[key] == nil:
+			return false
+		case versions[key].Names == nil && p.scope.has(key, versions[key]) && !s.hasAnswer(startup[key]):
 			return true
 		}
+		return sharesVariable(startup[key], uses, versions) || sharesVariable(startup[key], s.shared, p.needs)
 	}
-	return false
+	all := separate(versions)
+	uses := cells.Reach(nil, all, leadsTo)
+
+	p.taken = map[string]*Declaration{}
+	before := len(p.rejected)
+	for _, d := range all {
+		switch version := versions[d.Keys[0]]; {
+		case !leadsTo(uses, d):
+		case version.syntaxError != "":
+			p.reject(version, version.syntaxError)
+		default:
+			p.taken[d.Keys[0]] = version
+		}
+	}
+	if len(p.rejected) > before {
+		p.takeAll()
+	}
 }
 
 // code returns the program's file without its package clause. Its main function ends by printing
 // a line to standard error, by which a caller knows that no answer has ended the process.
 func (p *program) code(lastLine string) (string, error) {
 	p.takeAll()
-	teachers := render("check", p.needs, nil) + p.main(lastLine)
-	imports, err := nbtest.FixImports(p.scope.imports, teachers+placeholders(p.answers))
+	above, below := p.teachersCode()
+	below += p.main(lastLine)
+	imports, err := nbtest.FixImports(p.scope.imports, above+below+placeholders(p.answers))
 	if err != nil {
 		return "", err
 	}
@@ -134,7 +149,21 @@ func (p *program) code(lastLine string) (string, error) {
 		}
 		all = append(all, i)
 	}
-	return nbtest.ImportBlock(all) + render("answer", p.taken, renamed) + teachers, nil
+	return nbtest.ImportBlock(all) + above + render("answer", p.taken, renamed) + below, nil
+}
+
+// teachersCode returns the teacher's declarations down to the last stub's cell, and the rest. The
+// student's go between them, so that init functions run in the order of a notebook.
+func (p *program) teachersCode() (above, below string) {
+	stub := 0
+	for key := range p.answers {
+		stub = max(stub, p.scope.last(key).Cell)
+	}
+
+	upper, lower := maps.Clone(p.needs), maps.Clone(p.needs)
+	maps.DeleteFunc(upper, func(_ string, d *Declaration) bool { return d.Cell > stub })
+	maps.DeleteFunc(lower, func(_ string, d *Declaration) bool { return d.Cell <= stub })
+	return render("check", upper, nil), render("check", lower, nil)
 }
 
 // collides reports whether a name on the student's side would change the teacher's code.
@@ -148,9 +177,7 @@ func (p *program) collides(name string, imports []cells.Import) bool {
 // would add them.
 func (p *program) studentImports() ([]cells.Import, error) {
 	given := withImports(p.student.handout.imports, p.student.own.imports)
-	if p.rejectsImports {
-		given = slices.DeleteFunc(given, isUnnamed)
-	}
+	given = slices.DeleteFunc(given, func(i cells.Import) bool { return slices.Contains(p.rejectedImports, i) })
 
 	shared := map[string]bool{}
 	for key := range p.needs {
@@ -160,8 +187,6 @@ func (p *program) studentImports() ([]cells.Import, error) {
 	}
 	return nbtest.FixImports(given, render("answer", p.taken, nil)+placeholders(shared))
 }
-
-func isUnnamed(i cells.Import) bool { return i.Name == "_" || i.Name == "." }
 
 // placeholders declares the names of the other side, which goimports would take for packages.
 func placeholders(keys map[string]bool) (code string) {
@@ -194,12 +219,12 @@ func render(side string, byKey map[string]*Declaration, renamed map[string]strin
 	})
 
 	var b strings.Builder
-	for i, d := range slices.Compact(list) {
+	for _, d := range slices.Compact(list) {
 		// A block of constants also brings those that are not needed, or are another block's.
 		names := maps.Collect(maps.All(renamed))
 		for _, name := range d.Names {
 			if byKey[name] != d {
-				names[name] = fmt.Sprint(name, "_", side, i)
+				names[name] = fmt.Sprint(name, "_", side, d.Cell, "_", d.Line)
 			}
 		}
 		b.WriteString(position(side, d.Cell, d.Line) + rename(d.Text, names) + "\n\n")
@@ -238,9 +263,12 @@ func (p *program) rejectErrors(output string) bool {
 		p.errors = append(p.errors, fmt.Sprintf("the teacher's code cell %s, line %s: %s", m[2], m[3], m[4]))
 		return false
 	}
-	if !p.rejectsImports && slices.ContainsFunc(p.student.own.imports, isUnnamed) {
-		p.rejectsImports = true
-		return true
+	for _, i := range withImports(p.student.handout.imports, p.student.own.imports) {
+		isUnnamed := i.Name == "_" || i.Name == "."
+		if isUnnamed && strings.Contains(output, i.Path) && !slices.Contains(p.rejectedImports, i) {
+			p.rejectedImports = append(p.rejectedImports, i)
+			return true
+		}
 	}
 	p.errors = append(p.errors, strings.TrimSpace(goNoise.ReplaceAllString(output, "")))
 	return false

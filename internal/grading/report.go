@@ -31,5 +31,6 @@ const (
 	Failing       Status = "failing"
 	FailingHidden Status = "failing hidden" // the check that students see passes
 	NotStarted    Status = "not started"
+	Unclear       Status = "unclear"    // the answer by itself and the whole notebook get different verdicts
 	NotGraded     Status = "not graded" // the notebook is missing or cannot be read
 )

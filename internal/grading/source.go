@@ -2,7 +2,6 @@ package grading
 
 import (
 	"fmt"
-	"go/token"
 	"regexp"
 	"slices"
 	"strings"
@@ -41,20 +40,23 @@ type Declaration struct {
 // Name returns the declared name, which for a method follows that of its type.
 func (d *Declaration) Name() string { return displayName(d.Keys[0]) }
 
+// describe returns the name for one of d's keys, or the place of a declaration without a name.
+func (d *Declaration) describe(key string) string {
+	if d.Names == nil && d.Receiver == "" {
+		word, _, _ := strings.Cut(key, "~")
+		return fmt.Sprintf("%s in code cell %d", word, d.Cell)
+	}
+	return displayName(key)
+}
+
 func displayName(key string) string { return strings.Replace(key, "~", ".", 1) }
 
 // MentionsYourTurn reports whether the declaration's code uses lab.YourTurn.
 func (d *Declaration) MentionsYourTurn() bool { return cells.MentionsYourTurn(d.Uses) }
 
-// runsUnnamed reports whether d runs when the program starts, although no code can refer to it.
-func (d *Declaration) runsUnnamed() bool {
-	return d.IsInit() || (d.Kind == token.VAR && d.Names == nil)
-}
-
-var cellMagic = regexp.MustCompile(`^(` + cells.CommentPrefix + `)?%%\w`)
-
 // ReadCells returns the cells that have code.
 func ReadCells(n *ipynb.Notebook) (list []*Cell) {
+	inits := map[string]int{}
 	for i, source := range n.Cells {
 		if !source.HasCode() {
 			continue
@@ -65,15 +67,25 @@ func ReadCells(n *ipynb.Notebook) (list []*Cell) {
 		}
 		list = append(list, c)
 
-		text := source.Text()
-		if cellMagic.MatchString(text) || source.HasTag("skip-execution") {
-			continue
+		if words, _ := cells.CellMagic(source.Text()); words == nil && !source.HasTag("skip-execution") {
+			c.read(source.Text())
 		}
-		if err := c.add(text); err != nil {
-			c.addInParts(text)
+
+		// As in the kernel, equal init functions all run.
+		for _, d := range c.Declarations {
+			if key := d.Keys[0]; strings.HasPrefix(key, "init~") {
+				d.Keys = []string{key + strings.Repeat("'", inits[key])}
+				inits[key]++
+			}
 		}
 	}
 	return list
+}
+
+func (c *Cell) read(text string) {
+	if err := c.add(text); err != nil {
+		c.addInParts(text)
+	}
 }
 
 func (c *Cell) add(text string) error {
@@ -164,6 +176,15 @@ func (s *scope) last(key string) *Declaration {
 		return versions[len(versions)-1]
 	}
 	return nil
+}
+
+// lastVersions returns the last version of each declaration, by key.
+func (s *scope) lastVersions() map[string]*Declaration {
+	versions := map[string]*Declaration{}
+	for _, key := range s.keys {
+		versions[key] = s.last(key)
+	}
+	return versions
 }
 
 // has reports whether some version of a declaration has the same code as d.

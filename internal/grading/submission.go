@@ -18,6 +18,8 @@ type submission struct {
 	cells   []*Cell
 	own     *scope
 	changed map[string]bool // the variables that the student's own code changes
+	removed map[string]bool // the handout's init functions that the student has edited or deleted
+	file    *ipynb.Notebook
 }
 
 func (a *Assignment) readSubmission(path string) (*submission, error) {
@@ -35,7 +37,10 @@ func (a *Assignment) readSubmission(path string) (*submission, error) {
 	if size > maxCode {
 		return nil, fmt.Errorf("%s has %d bytes of code, and may have %d", path, size, maxCode)
 	}
-	return a.newSubmission(ReadCells(n), func(*Cell) bool { return true }), nil
+
+	s := a.newSubmission(ReadCells(n), func(*Cell) bool { return true })
+	s.file = n
+	return s, nil
 }
 
 func (a *Assignment) newSubmission(list []*Cell, includes func(*Cell) bool) *submission {
@@ -50,15 +55,26 @@ func (a *Assignment) newSubmission(list []*Cell, includes func(*Cell) bool) *sub
 			}
 		}
 	}
+
+	// A student who lacks the variables too gets them from the handout, and they must be filled.
+	s.removed = map[string]bool{}
+	for key, uses := range startupUses(separate(a.handout.lastVersions())) {
+		s.removed[key] = a.handout.last(key).Names == nil && s.own.last(key) == nil &&
+			sharesVariable(uses, uses, s.own.lastVersions())
+	}
 	return s
 }
 
 // candidates returns the versions of a declaration that the student may have meant, best first.
 // A later one beats an earlier one, and any that the student wrote beats the teacher's. A helper
 // that is declared again beside the answer to another exercise is meant for that one.
-func (s *submission) candidates(key string, e *excerpt) []*Declaration {
+//
+// If place is a cell, the nearest version above it is best, as in the kernel.
+func (s *submission) candidates(key string, e *excerpt, place int) []*Declaration {
 	rank := func(d *Declaration) int {
 		switch {
+		case place > 0:
+			return max(0, d.Cell-place)
 		case s.handout.has(key, d):
 			return 2
 		case !s.answers[key] && s.answersOnlyOthers(s.cells[d.Cell-1], e):
@@ -70,7 +86,7 @@ func (s *submission) candidates(key string, e *excerpt) []*Declaration {
 	list := slices.Clone(s.own.versions[key])
 	slices.Reverse(list)
 	slices.SortStableFunc(list, func(a, b *Declaration) int { return rank(a) - rank(b) })
-	if given := s.handout.last(key); given != nil {
+	if given := s.handout.last(key); given != nil && !s.removed[key] {
 		list = append(list, given)
 	}
 	return list
@@ -98,6 +114,11 @@ func (s *submission) hasChanged(key string) bool {
 	return slices.ContainsFunc(s.own.versions[key], isNew)
 }
 
+// hasEdited reports whether the student has changed a declaration that was handed out.
+func (s *submission) hasEdited(key string) bool {
+	return s.removed[key] || (s.handout.last(key) != nil && s.hasChanged(key))
+}
+
 // edits returns what the student has changed of an exercise's visible checks.
 func (s *submission) edits(e *exercise) (edits []string) {
 	written := map[string]bool{}
@@ -112,8 +133,8 @@ func (s *submission) edits(e *exercise) (edits []string) {
 
 	for _, k := range e.checks {
 		for _, key := range slices.Sorted(maps.Keys(k.needs)) {
-			if s.handout.last(key) != nil && s.hasChanged(key) {
-				edits = append(edits, "edited "+displayName(key))
+			if s.hasEdited(key) {
+				edits = append(edits, "edited "+k.needs[key].describe(key))
 			}
 		}
 

@@ -211,7 +211,7 @@ func (g *generator) writeTest(s *step) error {
 			fmt.Fprintf(&g.code, "%s: true,\n", field)
 		}
 	}
-	magic, _ := cellMagic(s.text)
+	magic, _ := cells.CellMagic(s.text)
 	flag("isScript", magic != nil)
 	if s.commands != nil {
 		g.code.WriteString("commands: func(k *notebookKernel) {\n")

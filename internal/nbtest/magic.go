@@ -8,20 +8,6 @@ import (
 	"logbook/internal/cells"
 )
 
-// cellMagic returns the words of a first line such as %%bash and the rest of the cell, or nil.
-func cellMagic(text string) (words []string, input string) {
-	first, input, _ := strings.Cut(text+"\n", "\n")
-	words = cells.Words(strings.TrimPrefix(first, cells.CommentPrefix))
-	if len(words) == 0 || !isCellMagic(words[0]) {
-		return nil, ""
-	}
-	return words, input
-}
-
-func isCellMagic(word string) bool {
-	return slices.Contains([]string{"%%writefile", "%%script", "%%bash", "%%sh", "%%gx"}, word)
-}
-
 func (s *step) addCellMagic(words []string, input string) {
 	name, args := words[0], words[1:]
 	switch file, mode, ok := fileArguments(args); {
@@ -96,5 +82,6 @@ func (k *kernel) executeMagic(s *step, name string, args []string) bool {
 		s.omit("%"+name, "it needs a browser")
 	}
 	// The other commands, known or not, only print something.
-	return !isCellMagic("%" + name)
+	misplaced, _ := cells.CellMagic("%" + name)
+	return misplaced == nil
 }

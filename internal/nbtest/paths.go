@@ -42,7 +42,7 @@ var (
 func (f *pathFinder) addCell(c *cell) {
 	f.copies = append(f.copies, c.stored.Copies...)
 	f.inPlace = f.inPlace || c.stored.InPlace
-	if words, input := cellMagic(c.text); words != nil {
+	if words, input := cells.CellMagic(c.text); words != nil {
 		f.words = append(f.words, words[1:]...)
 		if words[0] != "%%writefile" {
 			f.addScript(input)

@@ -57,7 +57,7 @@ func (s *step) rerun() CellRun {
 	if p := s.program; p != nil && p.isTest && p.mayReadKeyboard() {
 		run.Skip = "it may read the keyboard" // unlike a test, the kernel would wait for input
 	}
-	if magic, _ := cellMagic(s.text); magic != nil || s.stored.Excluded {
+	if magic, _ := cells.CellMagic(s.text); magic != nil || s.stored.Excluded {
 		if run.Skip == "" {
 			run.Code = s.text
 		}
