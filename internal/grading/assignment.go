@@ -13,9 +13,10 @@ import (
 
 // An Assignment is what a teacher's notebook asks of students.
 type Assignment struct {
-	path    string
-	cells   []*Cell
-	handout *scope
+	path     string
+	notebook *ipynb.Notebook
+	cells    []*Cell
+	handout  *scope
 
 	answers map[string]bool // the keys of the declarations that come from the student
 	tasks   []string        // those among them that a student must change, in their order
@@ -32,7 +33,7 @@ func Load(path string) (*Assignment, error) {
 		return nil, err
 	}
 
-	a := &Assignment{path: path, cells: ReadCells(n), prepare: map[*Cell]*excerpt{}}
+	a := &Assignment{path: path, notebook: n, cells: ReadCells(n), prepare: map[*Cell]*excerpt{}}
 	a.handout = newScope(a.cells, (*Cell).isHandedOut)
 	a.findAnswers()
 	if err := a.findChecks(); err != nil {

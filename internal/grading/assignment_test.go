@@ -12,7 +12,7 @@ import (
 	"logbook/internal/ipynb"
 )
 
-// writeNotebook saves code cells. A cell that starts with "[TAG]" gets that tag.
+// writeNotebook saves code cells. A cell that starts with "[TAG]" gets that tag, or that type.
 func writeNotebook(t *testing.T, path string, sources ...string) string {
 	t.Helper()
 	n := &ipynb.Notebook{Major: 4}
@@ -21,6 +21,9 @@ func writeNotebook(t *testing.T, path string, sources ...string) string {
 		if tag, rest, ok := strings.Cut(source, "]"); ok && tag[0] == '[' {
 			c.Source = ipynb.Text(rest)
 			c.Metadata = map[string]any{"tags": []any{tag[1:]}}
+			if tag == "[markdown" || tag == "[raw" {
+				c.Type = tag[1:]
+			}
 		}
 		n.Cells = append(n.Cells, c)
 	}

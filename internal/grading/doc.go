@@ -8,7 +8,7 @@
 //
 //	read the cells of either notebook      source.go
 //	find answers, checks and exercises     assignment.go, check.go
-//	find and read the submissions          find.go, submission.go
+//	find and read the submissions          find.go, submission.go, unseen.go
 //	put together a check's program         program.go, reach.go, rename.go
 //	run the programs, and give marks       grader.go, report.go
 //	compare them with "Run all"            plain.go

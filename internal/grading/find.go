@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -16,15 +17,16 @@ type entry struct {
 	absolute string // of the notebook, which may be missing
 	folder   string // the absolute path of the student's own directory, or ""
 	note     string
+	others   []string // the other notebooks in that directory that have code for the assignment
 }
 
 // findSubmissions returns an entry for each path, which is a notebook or a student's directory. A
-// single directory without the notebook stands for its entries.
-func findSubmissions(teacher string, paths []string) ([]entry, error) {
-	name := filepath.Base(teacher)
-	if len(paths) == 1 && isDirectory(paths[0]) && !exists(filepath.Join(paths[0], name)) {
+// single directory that holds a class stands for its entries.
+func (a *Assignment) findSubmissions(paths []string) ([]entry, error) {
+	name := filepath.Base(a.path)
+	if len(paths) == 1 && isDirectory(paths[0]) && a.holdsClass(paths[0]) {
 		class := paths[0]
-		paths = list(class, func(string) bool { return true })
+		paths = list(class)
 		if paths == nil {
 			return nil, fmt.Errorf("%s is empty; name the submissions", class)
 		}
@@ -34,7 +36,7 @@ func findSubmissions(teacher string, paths []string) ([]entry, error) {
 	for _, path := range paths {
 		e := entry{given: path}
 		if isDirectory(path) || (!isNotebook(path) && !exists(path)) {
-			e.given, e.note = notebookIn(path, name)
+			e.given, e.note = a.notebookIn(path)
 		}
 		var err error
 		if e.absolute, err = filepath.Abs(e.given); err != nil {
@@ -42,9 +44,20 @@ func findSubmissions(teacher string, paths []string) ([]entry, error) {
 		}
 
 		e.student = strings.TrimSuffix(filepath.Base(e.given), filepath.Ext(e.given))
-		if e.given != path || filepath.Base(path) == name {
+		isBeside := func(other string) bool { return other != path && parent(other) == parent(path) }
+		switch {
+		case e.given != path:
+			e.folder, _ = filepath.Abs(path) // that has just worked
+		case filepath.Base(path) == name && !slices.ContainsFunc(paths, isBeside):
 			e.folder = filepath.Dir(e.absolute)
+		}
+		if e.folder != "" {
 			e.student = filepath.Base(e.folder)
+			e.others = a.submissionsIn(e.folder, e.absolute)
+		}
+		if len(paths) == 1 && e.given != path && e.others != nil {
+			e.note = fmt.Sprintf("took %s for one student's folder, and did not grade %s; for a class, name %s",
+				path, shortList(e.others), filepath.Join(path, "*"))
 		}
 		if !slices.ContainsFunc(entries, func(other entry) bool { return other.absolute == e.absolute }) {
 			entries = append(entries, e)
@@ -54,13 +67,76 @@ func findSubmissions(teacher string, paths []string) ([]entry, error) {
 	return entries, nil
 }
 
-// notebookIn returns the notebook in a student's directory: the teacher's name, or the only one.
-func notebookIn(dir, name string) (path, note string) {
-	path = filepath.Join(dir, name)
-	if others := list(dir, isNotebook); !exists(path) && len(others) == 1 {
-		return others[0], fmt.Sprintf("graded %s, since there is no %s", filepath.Base(others[0]), name)
+// copyName matches the names that Jupyter and browsers give to new notebooks and to copies.
+var copyName = regexp.MustCompile(`(?i)^(untitled\d*|.*-copy\d+|.* \(\d+\))\.ipynb$`)
+
+// holdsClass reports whether a directory has the work of several students. The teacher's file name
+// does not decide that, since one of them may have kept it. A clone of the handout has its go.mod.
+func (a *Assignment) holdsClass(dir string) bool {
+	own := filepath.Join(dir, filepath.Base(a.path))
+	isAnothers := func(name string) bool { return !copyName.MatchString(name) }
+	return !exists(own) ||
+		(!exists(filepath.Join(dir, "go.mod")) && slices.ContainsFunc(a.submissionsIn(dir, own), isAnothers))
+}
+
+// notebookIn returns the notebook in a student's directory: the teacher's name, the only one of
+// that name further down, or the only one at all.
+func (a *Assignment) notebookIn(dir string) (path, note string) {
+	name := filepath.Base(a.path)
+	if path = filepath.Join(dir, name); exists(path) {
+		return path, ""
+	}
+
+	all := notebooksIn(dir)
+	namesakes := slices.DeleteFunc(slices.Clone(all), func(n string) bool { return filepath.Base(n) != name })
+	nearest := slices.DeleteFunc(slices.Clone(all), func(n string) bool { return filepath.Base(n) != n })
+	for _, found := range [][]string{namesakes, nearest, all} {
+		if len(found) == 1 {
+			return filepath.Join(dir, found[0]), fmt.Sprintf("graded %s, since there is no %s", found[0], name)
+		}
+	}
+
+	if files := list(dir); files != nil {
+		return path, "found only " + shortList(files)
 	}
 	return path, ""
+}
+
+// notebooksIn returns the notebooks in and below dir, relative to it.
+func notebooksIn(dir string) (names []string) {
+	for _, path := range list(dir) {
+		if isNotebook(path) {
+			names = append(names, filepath.Base(path))
+		} else if info, err := os.Lstat(path); err == nil && info.IsDir() {
+			for _, name := range notebooksIn(path) {
+				names = append(names, filepath.Join(filepath.Base(path), name))
+			}
+		}
+	}
+	return names
+}
+
+// submissionsIn returns the notebooks in and below dir, other than graded, that declare one of the
+// tasks. It leaves out those named like the teacher's other notebooks, which are other assignments.
+func (a *Assignment) submissionsIn(dir, graded string) []string {
+	return slices.DeleteFunc(notebooksIn(dir), func(name string) bool {
+		base := filepath.Base(name)
+		isOtherAssignment := base != filepath.Base(a.path) && exists(filepath.Join(filepath.Dir(a.path), base)) &&
+			parent(a.path) != parent(filepath.Join(dir, name))
+		if filepath.Join(dir, name) == graded || isOtherAssignment {
+			return true
+		}
+		s, err := a.readSubmission(filepath.Join(dir, name))
+		return err != nil || !slices.ContainsFunc(a.tasks, func(key string) bool { return s.own.last(key) != nil })
+	})
+}
+
+func shortList(names []string) string { return truncate(strings.Join(names, ", ")) }
+
+// parent returns the absolute path of the directory that has path.
+func parent(path string) string {
+	path, _ = filepath.Abs(path) // findSubmissions reports a working directory that is gone
+	return filepath.Dir(path)
 }
 
 // distinguish names the students by what differs in their paths, if two have the same name.
@@ -106,13 +182,13 @@ func omittedPaths(teacher string, entries []entry) (paths []string) {
 	return paths
 }
 
-// list returns the paths in a directory that keep accepts, other than hidden ones and the
-// directory that a Mac adds to an archive.
-func list(dir string, keep func(path string) bool) (paths []string) {
+// list returns the paths in a directory, other than hidden ones and the directory that a Mac adds
+// to an archive.
+func list(dir string) (paths []string) {
 	entries, _ := os.ReadDir(dir) // reading the notebook reports a directory that is unreadable
 	for _, e := range entries {
 		path := filepath.Join(dir, e.Name())
-		if !strings.HasPrefix(e.Name(), ".") && e.Name() != "__MACOSX" && keep(path) {
+		if !strings.HasPrefix(e.Name(), ".") && e.Name() != "__MACOSX" {
 			paths = append(paths, path)
 		}
 	}

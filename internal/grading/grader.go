@@ -70,7 +70,7 @@ func Grade(
 	if err != nil {
 		return Report{}, err
 	}
-	entries, err := findSubmissions(teacher, paths)
+	entries, err := a.findSubmissions(paths)
 	if err != nil {
 		return Report{}, err
 	}
@@ -287,6 +287,8 @@ func (g *grader) grade(ctx context.Context, e entry, isAlone bool) (Result, erro
 		reason := strings.ReplaceAll(err.Error(), e.absolute, e.given)
 		if errors.Is(err, fs.ErrNotExist) {
 			reason = e.given + " is missing"
+		} else if !isNotebook(e.given) {
+			reason = e.given + " is not a notebook; unpack it, or ask for the .ipynb file"
 		}
 		note(truncate(reason))
 		for _, x := range g.exercises {
@@ -322,6 +324,9 @@ func (g *grader) grade(ctx context.Context, e entry, isAlone bool) (Result, erro
 		}
 
 		if m.Status != Passed {
+			for _, text := range s.unseenWork(e, x) {
+				note(text)
+			}
 			continue
 		}
 		r.Score++

@@ -102,7 +102,7 @@ func TestGrade(t *testing.T) {
 	const unread = "not graded | not graded | "
 	gradeClass(t, teacher, map[string]student{
 		"broken":  {want: unread + "cannot read class/broken/hw.ipynb .*"},
-		"missing": {want: unread + "class/missing/hw.ipynb is missing"},
+		"missing": {want: unread + "found only class/missing/notes.txt | class/missing/hw.ipynb is missing"},
 		"huge":    {want: unread + ".* may have 100 MiB.*"},
 
 		"right":     with("passed | passed", half, twice),

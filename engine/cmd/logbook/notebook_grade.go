@@ -118,7 +118,7 @@ func gradesAsCSV(report grading.Report, reasons bool) []byte {
 			header = append(header, "reason for "+name)
 		}
 	}
-	out := appendCSVCells(nil, header)
+	out := appendCSVCells([]byte("\uFEFF"), header) // without the mark, Excel garbles a name such as Zoë
 
 	for _, r := range report.Students {
 		var statuses, why []string

@@ -23,7 +23,7 @@ var sampleGrades = grading.Report{
 }
 
 func TestGradesAsCSV(t *testing.T) {
-	const header = "student,half,save,score,out of,notes"
+	const header = "\uFEFFstudent,half,save,score,out of,notes"
 	const row = "\"'=1+1;\tx\",passed,failing hidden,1,2,edited checkSave"
 	assert.Equal(t, header+"\n"+row+"\n", string(gradesAsCSV(sampleGrades, false)))
 	assert.Equal(t, header+",reason for half,reason for save\n"+row+",,\"'@got \"\"a\"\"\nwant b\"\n",
