@@ -34,7 +34,7 @@ func (k *kernel) refuseOutsideCommits(steps []*step) {
 	var earlier strings.Builder
 	for _, s := range steps {
 		code := s.runningCode()
-		code += k.scriptsIn(code) + k.ownPackagesOf(s, code)
+		code += k.paths.scriptsRunBy(code) + k.ownPackagesOf(s, code)
 		earlier.WriteString(code)
 
 		if commitsOutside(code, earlier.String()) {
@@ -75,22 +75,6 @@ func usesOwnBroker(code, soFar string) bool {
 			!slices.ContainsFunc(commands, listens)
 	}
 	return !slices.ContainsFunc(brokerAddress.FindAllStringSubmatch(code, -1), isOutside)
-}
-
-var runsScript = regexp.MustCompile(
-	`(?m)(?:^|[;&|(]|cells.Command\(")\s*(?:(?:sh|bash|source|python3?|go run)["\s,]+)?([\w./-]+)`)
-
-// scriptsIn returns the code of the script files that some code runs.
-func (k *kernel) scriptsIn(code string) (scripts string) {
-	for _, match := range runsScript.FindAllStringSubmatch(code, -1) {
-		for _, dir := range k.paths.dirs {
-			name := filepath.Join(k.notebook.dir, dir, match[1])
-			if info, err := os.Stat(name); err == nil && info.Mode().IsRegular() && info.Size() < 1<<20 {
-				scripts += readCode(name)
-			}
-		}
-	}
-	return scripts
 }
 
 // ownPackagesOf returns the code of the user's packages to which a cell may pass a broker. A cell

@@ -39,7 +39,13 @@ type cell struct {
 	stored  runner.NotebookSaved // what the test expects
 }
 
-var shellLine = regexp.MustCompile(`(?m)^(` + cells.CommentPrefix + `)?(!|%%(bash|sh|script)\b)`)
+// hasShellCommand reports whether a cell has a line that starts with !, or is a script.
+func hasShellCommand(text string) bool {
+	if words, _ := cells.CellMagic(text); words != nil {
+		return words[0] != "%%writefile" && words[0] != "%%gx"
+	}
+	return slices.ContainsFunc(cells.Split(text).Commands, func(c cells.Command) bool { return c.Text[0] == '!' })
+}
 
 // interrupted reports whether the cell was saved after an interrupt. Stock GoNB prints the ^C that
 // stored.Interrupted looks for only if Jupyter interrupts it with a signal.
@@ -54,7 +60,7 @@ func (c *cell) interrupted() bool {
 	// In stock GoNB, the cell goes on after an interrupted shell command. A command that reports its
 	// own child's end prints part of a line or, like go run, has an exit status too.
 	_, after, found := strings.Cut("\n"+stderr, "\n"+status)
-	return found && !strings.HasPrefix(after, "exit status ") && shellLine.MatchString(c.text)
+	return found && !strings.HasPrefix(after, "exit status ") && hasShellCommand(c.text)
 }
 
 // endedInCommand reports whether an interrupt of a shell command has ended the cell.

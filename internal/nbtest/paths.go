@@ -19,18 +19,23 @@ import (
 // A pathFinder finds the files that cells may use, which the test copies before others. Any string
 // may be a path. In a path, * stands for a part that is not known.
 type pathFinder struct {
+	dir     string   // of the notebook
 	dirs    []string // the working directories, relative to the notebook's
 	words   []string // of commands and scripts
 	copies  []string // from the rule "test: copy"
 	inPlace bool
+	written map[string]string // the files of %%writefile
 
 	calls     []*ast.CallExpr
 	values    map[string][]ast.Expr // of the variables, fields and function results with each name
 	functions map[string][]string   // the parameters of the notebook's functions
 }
 
-func newPathFinder() *pathFinder {
-	return &pathFinder{dirs: []string{"."}, values: map[string][]ast.Expr{}, functions: map[string][]string{}}
+func newPathFinder(dir string) *pathFinder {
+	return &pathFinder{
+		dir: dir, dirs: []string{"."}, written: map[string]string{},
+		values: map[string][]ast.Expr{}, functions: map[string][]string{},
+	}
 }
 
 var (
@@ -46,6 +51,8 @@ func (f *pathFinder) addCell(c *cell) {
 		f.words = append(f.words, words[1:]...)
 		if words[0] != "%%writefile" {
 			f.addScript(input)
+		} else {
+			f.written[path.Join(f.dirs[len(f.dirs)-1], words[len(words)-1])] += input
 		}
 		return
 	}
@@ -64,9 +71,12 @@ func (f *pathFinder) addCell(c *cell) {
 }
 
 func (f *pathFinder) addScript(script string) {
-	if runner.NotebookStartsTest(script) {
-		return
+	if !runner.NotebookStartsTest(script) {
+		f.addWords(script)
 	}
+}
+
+func (f *pathFinder) addWords(script string) {
 	var program string
 	for _, word := range shellToken.FindAllString(runner.NotebookCode(script), -1) {
 		name := strings.NewReplacer(`"`, "", "'", "").Replace(word)
@@ -137,7 +147,7 @@ func (f *pathFinder) patterns() runner.NotebookPaths {
 		}
 	}
 
-	names := slices.Concat(f.words, f.dirs)
+	var names []string
 	known := map[string][]string{}
 	for _, call := range f.calls {
 		names = append(names, f.evaluate(known, call.Args...)...)
@@ -146,7 +156,13 @@ func (f *pathFinder) patterns() runner.NotebookPaths {
 		names = append(names, f.evaluate(known, f.values[name]...)...)
 	}
 
-	paths := runner.NotebookPaths{Named: f.resolve(names), Copies: f.resolve(f.copies)}
+	// A script may add working directories, which do not last.
+	all := *f
+	all.words, all.dirs = slices.Clone(f.words), slices.Clone(f.dirs)
+	all.addScripts(slices.Concat(names, f.words))
+	named := all.resolve(slices.Concat(names, all.words, all.dirs))
+
+	paths := runner.NotebookPaths{Named: named, Copies: f.resolve(f.copies)}
 	paths.InPlace = f.inPlace
 	if slices.Contains(f.copies, ".") { // resolve takes it for punctuation
 		paths.Copies = append(paths.Copies, ".")

@@ -19,7 +19,7 @@ func TestPaths(t *testing.T) {
 		`!cat in | sort >> "$PWD/out" # other`:                               "cat in out sort",
 		`%cd sub; !>a`:                                                       "a sub sub/a sub/sub",
 	} {
-		f := newPathFinder()
+		f := newPathFinder(t.TempDir())
 		f.addCell(&cell{text: strings.ReplaceAll(source, "; ", "\n")})
 		assert.Equal(t, want, strings.Join(f.patterns().Named, " "), source)
 	}

@@ -32,7 +32,7 @@ func PlanRerun(path string) ([]CellRun, error) {
 	}
 
 	var runs []CellRun
-	k := &kernel{notebook: n, paths: newPathFinder(), richFiles: map[string]bool{}}
+	k := &kernel{notebook: n, paths: newPathFinder(n.dir), richFiles: map[string]bool{}}
 	for _, c := range n.cells {
 		s, err := k.execute(c)
 		if err != nil {
@@ -146,7 +146,7 @@ func (r CellRun) Check(again runner.NotebookFileCell) error {
 		return errors.New("it failed" + advice)
 	case again.Verdict() == runner.NotebookFailing:
 		return errors.New(runner.NotebookFailingExercise)
-	case shellLine.MatchString(r.Code) && statuses(again) != nil && !slices.Equal(statuses(again), statuses(r.Saved)):
+	case hasShellCommand(r.Code) && statuses(again) != nil && !slices.Equal(statuses(again), statuses(r.Saved)):
 		return errors.New("a shell command failed" + advice)
 	}
 	return nil

@@ -42,7 +42,7 @@ func OpenWorkspace(ctx context.Context, path string, omitted []string) (*Workspa
 	if w.module, w.leave, err = enterModule(ctx, n); err != nil {
 		return nil, err
 	}
-	k := &kernel{notebook: n, paths: newPathFinder(), richFiles: map[string]bool{}}
+	k := &kernel{notebook: n, paths: newPathFinder(n.dir), richFiles: map[string]bool{}}
 	for _, c := range n.cells {
 		s, err := k.execute(c)
 		if err != nil {
