@@ -10,6 +10,8 @@ import (
 	"strings"
 )
 
+// Each notebook's test gets a copy of this file and of command.go, so they may use no other.
+
 // DeclareOnly is the line that makes the kernel compile and remember a cell, but not run it.
 const DeclareOnly = "//logbook:declare-only"
 
@@ -140,7 +142,7 @@ func (c *codeSoFar) isInText() bool {
 // not tell: a brace can open a block or a list of values.
 func ExpectsOperand(code string) bool {
 	// The keyword cannot start an operand, so the parser says whether it wants one there.
-	above := packageClause + code
+	above := "package main\n" + code
 	const mode = parser.AllErrors | parser.SkipObjectResolution
 	_, err := parser.ParseFile(token.NewFileSet(), "", above+"break", mode)
 

@@ -2,7 +2,6 @@ package nbtest
 
 import (
 	"embed"
-	"strings"
 	"sync"
 
 	"logbook/internal/cells"
@@ -18,22 +17,17 @@ const runnerPreamble = "// This file runs the cells as the kernel does. " +
 //go:embed runner/kernel.go runner/output.go runner/plan.go runner/saved.go runner/verdicts.go
 var runnerFiles embed.FS
 
-// runnerCode returns the runner as one file, without a package clause.
-func runnerCode() string {
-	var imports []cells.Import
-	var code strings.Builder
-	entries, _ := runnerFiles.ReadDir("runner") // embedded files can be read
-	for _, e := range entries {
-		data, _ := runnerFiles.ReadFile("runner/" + e.Name())
-		_, text, _ := strings.Cut(strings.ReplaceAll(string(data), "\r\n", "\n"), "\nimport (\n")
-		paths, declarations, _ := strings.Cut(text, "\n)\n")
-		for path := range strings.FieldsSeq(paths) {
-			imports = append(imports, cells.Import{Path: strings.Trim(path, `"`)})
-		}
-		code.WriteString(declarations)
+// runnerCode returns the runner as one file, without a package clause. Its names get a prefix, since
+// they share a scope with the notebook's.
+var runnerCode = sync.OnceValue(func() string {
+	code, err := join(
+		sourcePackage{cells.SplitFiles, ".", "notebookCells"},
+		sourcePackage{runnerFiles, "runner", ""})
+	if err != nil {
+		panic(err) // the files have been compiled
 	}
-	return ImportBlock(imports) + code.String()
-}
+	return code
+})
 
 var parsedRunner = sync.OnceValue(func() *cells.Syntax {
 	x, err := cells.Split(runnerCode()).Parse()

@@ -1,6 +1,6 @@
 // Package runner runs the cells of a notebook as the kernel does. Package nbtest copies it into
-// each test that it generates, so it may import only the standard library, and must compile with
-// Go 1.27. Its top-level names share a scope with the notebook's.
+// each test that it generates, so it may import only the standard library and cells.Split, and must
+// compile with Go 1.27. Its top-level names share a scope with the notebook's.
 package runner
 
 import (

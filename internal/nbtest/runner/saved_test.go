@@ -33,6 +33,17 @@ func TestOnlyRulesAndCommandsStopComparison(t *testing.T) {
 		"!go test ./...\n%%\nprint()":            true,
 		"%%\nprint(`\n%test\n`)":                 true,
 		"/*\n%test\n*/\n%%\nprint()":             true,
+
+		"/*first try:\n%test\n*/\n%%\nprint()":        true,
+		"/*old\n// test: output varies\n*/":           true,
+		"f()/*\n!go test\n*/":                         true,
+		"// a ` mark\n/*x\n%test\n*/":                 true,
+		"%%writefile a\n%test":                        true,
+		"var s = `/*`\n%test\nvar t = `*/`":           false,
+		"!ls /*.a\n// test: output varies\n!ls */":    false,
+		"//gonb:%test":                                false,
+		"% test":                                      false,
+		"// a comment is no code\n!go test \\\n./...": false,
 	} {
 		assert.Equal(t, compared, savedCell(t, source, "a").Expected().Ignored == "", source)
 	}
