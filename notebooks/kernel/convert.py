@@ -1,14 +1,17 @@
 """Converts a notebook to one HTML file that works offline, or to Markdown, with nbconvert."""
 
 import argparse
+import os
 import pathlib
 import re
 import sys
-from collections.abc import Iterator
+from urllib.parse import unquote
 
 import nbformat
+import pictures
 from bs4 import BeautifulSoup
 from nbconvert import HTMLExporter, MarkdownExporter
+from nbconvert.filters.markdown_mistune import InvalidNotebook
 
 # nbconvert's page, without the blocks that load scripts from the network.
 OFFLINE_TEMPLATE = """\
@@ -19,8 +22,8 @@ OFFLINE_TEMPLATE = """\
 {%- block html_head_js_mermaidjs -%}{%- endblock -%}
 """
 
-# The names that nbconvert gives to the pictures of outputs.
-OUTPUT_PICTURE = re.compile(r"output_\d+_\d+\.\w+")
+# The names that an export gives to the pictures of outputs and to attachments.
+OWN_PICTURE = re.compile(r"(output|attachment)_\d+_\d+\.\w+")
 
 
 class Refused(Exception):
@@ -44,34 +47,54 @@ def read(path: pathlib.Path) -> nbformat.NotebookNode:
     return notebook
 
 
-def outside_files(page: str) -> Iterator[str]:
-    """Yield the addresses that a browser would load for a page."""
-    for tag in BeautifulSoup(page, "html.parser").select("[src], link[href]"):
-        address = str(tag.get("src") or tag.get("href") or "")
-        if address and not address.startswith("data:"):
-            yield address
+def detach(notebook: nbformat.NotebookNode, directory: str) -> dict[str, bytes]:
+    """Link to a notebook's attachments as files in directory, and return those by name."""
+    files: dict[str, bytes] = {}
+    for number, cell in enumerate(notebook.cells):
+        if cell.cell_type == "markdown":
+            files |= pictures.detach(cell, number, directory)
+        cell.pop("attachments", None)
+    return files
 
 
 def write_html(source: pathlib.Path, target: pathlib.Path, options: dict[str, bool]) -> None:
-    exporter = HTMLExporter(raw_template=OFFLINE_TEMPLATE, embed_images=True, **options)
-    resources = {"metadata": {"name": source.stem, "path": str(source.parent)}}
-    page, _ = exporter.from_notebook_node(read(source), resources)
-    if address := next(outside_files(page), None):
-        raise Refused(f"the page would not work offline, because it needs {address}; put that file beside the notebook and link to it there, or remove it")
-    target.write_text(page, encoding="utf-8")
+    notebook = read(source)
+    attachments = detach(notebook, "")
+    exporter = HTMLExporter(raw_template=OFFLINE_TEMPLATE, **options)
+    text, _ = exporter.from_notebook_node(notebook, {"metadata": {"name": source.stem}})
+
+    page = BeautifulSoup(text, "html.parser")
+    for tag in page.select("[src], link[href]"):
+        address = str(tag.get("src") or tag.get("href") or "")
+        if not address or address.startswith("data:"):
+            continue
+
+        file = pictures.find_file(address, source.parent)
+        if address in attachments:
+            tag["src"] = pictures.data_address(address, attachments[address])
+        elif tag.name == "img" and file and file.is_relative_to(os.path.abspath(source.parent)):
+            tag["src"] = pictures.data_address(file.name, file.read_bytes())
+        else:
+            raise Refused(f"the page would not work offline, because it needs {unquote(address)}; put that file beside the notebook and link to it there, or remove it")
+    target.write_text(str(page), encoding="utf-8")
 
 
 def write_markdown(source: pathlib.Path, target: pathlib.Path, options: dict[str, bool]) -> None:
-    pictures = target.with_name(f"{target.stem}_files")
-    exporter = MarkdownExporter(**options)
-    page, resources = exporter.from_notebook_node(read(source), {"output_files_dir": pictures.name})
+    notebook = read(source)
+    for cell in notebook.cells:
+        if cell.cell_type == "markdown":
+            pictures.relink(cell, source.parent, target.parent)
 
-    for old in pictures.glob("output_*"):
-        if OUTPUT_PICTURE.fullmatch(old.name):
+    directory = target.with_name(f"{target.stem}_files")
+    files = detach(notebook, directory.name)
+    page, resources = MarkdownExporter(**options).from_notebook_node(notebook, {"output_files_dir": directory.name})
+
+    for old in directory.glob("*"):
+        if OWN_PICTURE.fullmatch(old.name):
             old.unlink()
-    for name, data in resources.get("outputs", {}).items():
-        pictures.mkdir(exist_ok=True)
-        (pictures / pathlib.Path(name).name).write_bytes(data)
+    for name, data in (files | resources.get("outputs", {})).items():
+        directory.mkdir(exist_ok=True)
+        (directory / pathlib.Path(name).name).write_bytes(data)
     target.write_text(page, encoding="utf-8")
 
 
@@ -89,6 +112,8 @@ def main() -> None:
         write(flags.notebook, flags.file, options)
     except Refused as e:
         sys.exit(f"cannot export {flags.notebook}: {e}")
+    except (pictures.MissingAttachment, InvalidNotebook) as e:
+        sys.exit(f"cannot export {flags.notebook}: a cell links to an attachment that it does not have ({e}); paste the picture into that cell again")
     except OSError as e:
         sys.exit(f"cannot export {flags.notebook}: {e.filename or flags.file}: {e.strerror}")
     print(f"wrote {flags.file}")

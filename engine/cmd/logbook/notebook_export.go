@@ -17,7 +17,7 @@ func notebookExportCommand() *cobra.Command {
 		Long: `Export writes a notebook with its saved outputs to FILE, which it replaces. It runs no cell.
 
 An HTML file holds its pictures and styles, and works offline, so formulas stay as their TeX source.
-Markdown has the pictures of the outputs in the directory FILE_files.
+Markdown has the pictures of outputs and attachments in the directory FILE_files, and links to others.
 
 Export writes nothing, and fails, if the notebook has not been run or was saved with an error, or if
 an HTML file would need a picture or a script from elsewhere.
