@@ -84,9 +84,9 @@ func TestOnlyTheExerciseOfASlowGraderGetsMoreTime(t *testing.T) {
 
 func TestExerciseReportsItsVerdictToANotebookTest(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "verdicts")
-	t.Setenv(runner.NotebookVerdictsEnv, file)
+	t.Setenv(runner.VerdictsEnv, file)
 	read := func() (verdicts []string) {
-		grades, err := runner.NotebookReadGrades(file)
+		grades, err := runner.ReadGrades(file)
 		assert.NoError(t, err)
 		for _, g := range grades {
 			assert.Contains(t, strings.Join(g.Callers, " "), "exercise_test.go:")

@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"logbook/internal/nbtest"
+	"logbook/internal/nbtest/expect"
 	"logbook/internal/nbtest/runner"
 )
 
@@ -457,13 +458,13 @@ const unfinished = "the check did not finish"
 var crash = regexp.MustCompile(`(?m)^(panic|fatal error): .*`)
 
 // judge passes a program that has run to its end, with enough verdicts, all of which are PASSED.
-func (g *grader) judge(o runner.NotebookOutcome, verdicts int) (Status, string) {
+func (g *grader) judge(o runner.Outcome, verdicts int) (Status, string) {
 	hasEnded := strings.Contains(o.Stderr, g.lastLine)
 	for _, grade := range o.Grades {
 		switch {
-		case grade.Verdict == runner.NotebookNotStarted:
+		case grade.Verdict == expect.NotStarted:
 			return NotStarted, grade.Reason
-		case grade.Verdict == runner.NotebookFailing && (hasEnded || grade.Reason != unfinished):
+		case grade.Verdict == expect.Failing && (hasEnded || grade.Reason != unfinished):
 			return Failing, grade.Reason
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"cmp"
 	"fmt"
 
-	"logbook/internal/nbtest/runner"
+	"logbook/internal/nbtest/expect"
 	"logbook/internal/shell"
 )
 
@@ -40,7 +40,7 @@ func CheckKind(path string, kind Kind) (Result, error) {
 	case string(digests[1]) != n.digest():
 		problem = "has changed since its test in " + d.path + " was generated"
 		if !n.file.HasOutputs() && !n.solved {
-			problem += "; " + runner.NotebookNoOutputs
+			problem += "; " + expect.NoOutputs
 		}
 	case string(digests[2]) != digestFiles(d.files):
 		problem = "has a test in " + d.path + " whose files were edited or removed"

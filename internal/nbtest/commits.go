@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"logbook/internal/cells"
-	"logbook/internal/nbtest/runner"
+	"logbook/internal/nbtest/expect"
 )
 
 // A test discards the files in which its cells save records. If it also committed a group's
@@ -99,5 +99,5 @@ func (k *kernel) ownPackagesOf(s *step, code string) (packages string) {
 // readCode returns a source file without its comments, or "" if it cannot be read.
 func readCode(name string) string {
 	data, _ := os.ReadFile(name)
-	return joinLines(runner.NotebookCode(string(data))) + "\n"
+	return joinLines(expect.Code(string(data))) + "\n"
 }

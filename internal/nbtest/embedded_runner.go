@@ -10,11 +10,14 @@ import (
 const runnerPreamble = "// This file runs the cells as the kernel does. " +
 	"It is the same for every notebook.\n\n"
 
-//go:embed runner/runner.go runner/cell.go runner/coverage.go runner/files.go
-//go:embed runner/dates.go runner/exercises.go runner/moves.go runner/solved.go
-//go:embed runner/keyboard.go runner/limits.go runner/names.go runner/redraw.go
-//go:embed runner/buffer.go runner/commits.go runner/suggest.go
-//go:embed runner/kernel.go runner/output.go runner/plan.go runner/saved.go runner/verdicts.go
+// These are all files of the three packages, other than their tests, rerun.go and run.go.
+//
+//go:embed sandbox/files.go sandbox/limits.go sandbox/moves.go sandbox/names.go sandbox/plan.go
+//go:embed expect/comparison.go expect/dates.go expect/exercises.go expect/output.go expect/redraw.go
+//go:embed expect/saved.go expect/suggest.go expect/verdicts.go
+//go:embed runner/buffer.go runner/cell.go runner/commits.go runner/coverage.go runner/exercises.go
+//go:embed runner/kernel.go runner/keyboard.go runner/moves.go runner/runner.go runner/solved.go
+//go:embed runner/verdicts.go
 var runnerFiles embed.FS
 
 // runnerCode returns the runner as one file, without a package clause. Its names get a prefix, since
@@ -22,7 +25,9 @@ var runnerFiles embed.FS
 var runnerCode = sync.OnceValue(func() string {
 	code, err := join(
 		sourcePackage{cells.SplitFiles, ".", "notebookCells"},
-		sourcePackage{runnerFiles, "runner", ""})
+		sourcePackage{runnerFiles, "sandbox", "notebookSandbox"},
+		sourcePackage{runnerFiles, "expect", "notebookExpect"},
+		sourcePackage{runnerFiles, "runner", "notebook"})
 	if err != nil {
 		panic(err) // the files have been compiled
 	}

@@ -9,8 +9,7 @@ import (
 	"strings"
 
 	"logbook/internal/cells"
-
-	"logbook/internal/nbtest/runner"
+	"logbook/internal/nbtest/expect"
 	"logbook/internal/shell"
 )
 
@@ -92,7 +91,7 @@ func (g *generator) writeFiles() error {
 		fmt.Fprintf(&g.code, "%sfunc %s(t *testing.T) { notebookSession.checkSolved(t) }\n",
 			g.notebook.position(len(g.steps), 1), solvedTest)
 	}
-	code := fmt.Sprintf("func TestMain(m *testing.M) {\n%srunNotebook(m, %s)\n}\n\n%s", cleanup, g.describe(), &g.code)
+	code := fmt.Sprintf("func TestMain(m *testing.M) {\n%snotebookRunMain(m, %s)\n}\n\n%s", cleanup, g.describe(), &g.code)
 	imports, err := FixImports(imports, code)
 	if err != nil {
 		return err
@@ -107,7 +106,7 @@ func (g *generator) writeFiles() error {
 func (g *generator) describe() string {
 	n := g.notebook
 	var b strings.Builder
-	fmt.Fprintf(&b, "notebookTest{\nname: %q,\ndigest: %q,\n", n.name, n.codeDigest)
+	fmt.Fprintf(&b, "notebookNotebook{\nname: %q,\ndigest: %q,\n", n.name, n.codeDigest)
 	command := cmp.Or(logbookCommandIn(n.dir, n.dir), "logbook") // the test runs on other machines
 	command += " notebook test "
 	if n.solved {
@@ -123,9 +122,9 @@ func (g *generator) describe() string {
 
 	paths := g.paths.patterns()
 	if paths.InPlace {
-		return b.String() + "paths: NotebookPaths{InPlace: true},\n}"
+		return b.String() + "paths: notebookSandboxPaths{InPlace: true},\n}"
 	}
-	fmt.Fprintf(&b, "paths: NotebookPaths{\nNamed: []string{%s},\n", quoteAll(paths.Named))
+	fmt.Fprintf(&b, "paths: notebookSandboxPaths{\nNamed: []string{%s},\n", quoteAll(paths.Named))
 	fmt.Fprintf(&b, "Copies: []string{%s},\n", quoteAll(paths.Copies))
 	if mayMove, moved := g.paths.findMoves(g.steps); mayMove {
 		fmt.Fprintf(&b, "MayMove: true,\nMoved: []string{%s},\n", quoteAll(moved))
@@ -136,7 +135,7 @@ func (g *generator) describe() string {
 // stopBrokers is the cleanup of a notebook that starts broker processes, which leave the cells' process group.
 const stopBrokers = `notebookCleanup = func(scratch string) {
 	os.Setenv("LOGBOOK_LAB", scratch)
-	for _, file := range notebookGlob(scratch, "*.broker") {
+	for _, file := range notebookSandboxGlob(scratch, "*.broker") {
 		notebookLab.StopBroker(strings.TrimSuffix(filepath.Base(file), ".broker"))
 	}
 }
@@ -270,11 +269,11 @@ func (g *generator) writeTest(s *step) error {
 	return nil
 }
 
-func (g *generator) writePieces(lines []runner.NotebookPieces) {
+func (g *generator) writePieces(lines []expect.Pieces) {
 	if lines == nil {
 		return
 	}
-	g.code.WriteString("pieces: []NotebookPieces{\n")
+	g.code.WriteString("pieces: []notebookExpectPieces{\n")
 	for _, p := range lines {
 		fmt.Fprintf(&g.code, "{Line: %q, Parts: []string{%s}},\n", p.Line, quoteAll(p.Parts))
 	}

@@ -13,7 +13,6 @@ import (
 	"strings"
 
 	"logbook/internal/cells"
-
 	"logbook/internal/nbtest/runner"
 )
 
@@ -60,7 +59,7 @@ var cellPosition = regexp.MustCompile(`(?m)^.*#cell(\d+):(\d+)(:\d+)?: `)
 // that another module could provide.
 func (m *module) compile(code string, goflags []string) (message string, unresolved bool, err error) {
 	args := []string{"-export"}
-	if tags := runner.NotebookTags(goflags); tags != "" {
+	if tags := runner.Tags(goflags); tags != "" {
 		args = append(args, "-tags="+tags)
 	}
 	key := fmt.Sprintln("compile", args) + code

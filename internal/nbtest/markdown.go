@@ -15,7 +15,7 @@ import (
 var markdownPrinter = `
 func notebookPrintMarkdown(func(string)) func(string) {
 	return func(text string) {
-		if notebookOS.Getenv(` + strconv.Quote(runner.NotebookMarkdownEnv) + `) != "" {
+		if notebookOS.Getenv(` + strconv.Quote(runner.MarkdownEnv) + `) != "" {
 			notebookOS.Stdout.WriteString(text + "\n")
 		}
 	}

@@ -8,8 +8,7 @@ import (
 	"strings"
 
 	"logbook/internal/cells"
-
-	"logbook/internal/nbtest/runner"
+	"logbook/internal/nbtest/sandbox"
 )
 
 var (
@@ -25,7 +24,7 @@ func (f *pathFinder) findMoves(steps []*step) (mayMove bool, sources []string) {
 	staysInside := true
 	for _, s := range steps {
 		code := s.runningCode()
-		mayMove = mayMove || runner.NotebookMove.MatchString(code)
+		mayMove = mayMove || sandbox.MovePattern.MatchString(code)
 		staysInside = staysInside && !changesDirectory.MatchString(code+s.commandText())
 		if !staysInside {
 			continue

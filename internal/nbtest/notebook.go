@@ -13,7 +13,7 @@ import (
 	"logbook/internal/cells"
 	"logbook/internal/ipynb"
 
-	"logbook/internal/nbtest/runner"
+	"logbook/internal/nbtest/expect"
 )
 
 // A notebook holds what a test depends on.
@@ -21,7 +21,7 @@ type notebook struct {
 	path  string // as the user gave it
 	dir   string // absolute
 	name  string
-	file  *runner.NotebookFile
+	file  *expect.Notebook
 	cells []*cell
 
 	codeDigest string // the runner's digest of file
@@ -34,9 +34,9 @@ type cell struct {
 	number  int
 	heading string
 	text    string
-	saved   runner.NotebookFileCell
-	stderr  string               // as it was saved
-	stored  runner.NotebookSaved // what the test expects
+	saved   expect.Cell
+	stderr  string       // as it was saved
+	stored  expect.Saved // what the test expects
 }
 
 // hasShellCommand reports whether a cell has a line that starts with !, or is a script.
@@ -76,7 +76,7 @@ func readNotebook(path string) (*notebook, error) {
 	if err != nil {
 		return nil, err
 	}
-	file, err := runner.NotebookParse(path, data)
+	file, err := expect.Parse(path, data)
 	if err != nil {
 		return nil, err
 	}
@@ -105,7 +105,7 @@ func readNotebook(path string) (*notebook, error) {
 // readCells sets the cells from the file.
 func (n *notebook) readCells() error {
 	n.cells = nil
-	n.codeDigest = runner.NotebookDigest(n.file)
+	n.codeDigest = expect.Digest(n.file)
 	heading := ""
 	for _, f := range n.file.Cells {
 		if f.Type == "markdown" {

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"logbook/internal/cells"
-
+	"logbook/internal/nbtest/expect"
 	"logbook/internal/nbtest/runner"
 )
 
@@ -33,13 +33,13 @@ func (g *generator) notes(m *module) (notes []string) {
 			note("fails its test: %s", s.fails)
 		case s.skip != "":
 			note("is skipped: %s", s.skip)
-		case !s.stored.Raises && s.saved.Verdict() == runner.NotebookFailing:
-			note("fails its test: %s", runner.NotebookFailingExercise)
-		case s.saved.Verdict() == runner.NotebookNotStarted:
+		case !s.stored.Raises && s.saved.Verdict() == expect.Failing:
+			note("fails its test: %s", runner.FailingExercise)
+		case s.saved.Verdict() == expect.NotStarted:
 			note("has an exercise that is NOT STARTED, which its test accepts")
 		case p != nil && p.isTest && p.reaches("fmt", "Print", "Printf", "Println"):
 			note("prints text that is not compared, since assertions decide a %%test cell")
-		case s.stored.Ignored == runner.NotebookNeverRun && g.needsTest(s) && !g.notebook.solved:
+		case s.stored.Ignored == expect.NeverRun && g.needsTest(s) && !g.notebook.solved:
 			unrun = append(unrun, fmt.Sprint(s.number))
 		}
 		if p != nil && p.isTest && p.mayReadKeyboard() {

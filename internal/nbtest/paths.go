@@ -12,8 +12,8 @@ import (
 	"strings"
 
 	"logbook/internal/cells"
-
-	"logbook/internal/nbtest/runner"
+	"logbook/internal/nbtest/expect"
+	"logbook/internal/nbtest/sandbox"
 )
 
 // A pathFinder finds the files that cells may use, which the test copies before others. Any string
@@ -71,14 +71,14 @@ func (f *pathFinder) addCell(c *cell) {
 }
 
 func (f *pathFinder) addScript(script string) {
-	if !runner.NotebookStartsTest(script) {
+	if !expect.StartsTest(script) {
 		f.addWords(script)
 	}
 }
 
 func (f *pathFinder) addWords(script string) {
 	var program string
-	for _, word := range shellToken.FindAllString(runner.NotebookCode(script), -1) {
+	for _, word := range shellToken.FindAllString(expect.Code(script), -1) {
 		name := strings.NewReplacer(`"`, "", "'", "").Replace(word)
 		switch {
 		case strings.Contains(";&|()\n", word):
@@ -139,7 +139,7 @@ func (f *pathFinder) assign(target, value ast.Expr) {
 }
 
 // patterns returns the paths that the cells may use.
-func (f *pathFinder) patterns() runner.NotebookPaths {
+func (f *pathFinder) patterns() sandbox.Paths {
 	for _, call := range f.calls {
 		parameters := f.functions[types.ExprString(call.Fun)]
 		for i := range min(len(parameters), len(call.Args)) {
@@ -162,7 +162,7 @@ func (f *pathFinder) patterns() runner.NotebookPaths {
 	all.addScripts(slices.Concat(names, f.words))
 	named := all.resolve(slices.Concat(names, all.words, all.dirs))
 
-	paths := runner.NotebookPaths{Named: named, Copies: f.resolve(f.copies)}
+	paths := sandbox.Paths{Named: named, Copies: f.resolve(f.copies)}
 	paths.InPlace = f.inPlace
 	if slices.Contains(f.copies, ".") { // resolve takes it for punctuation
 		paths.Copies = append(paths.Copies, ".")

@@ -8,14 +8,14 @@ import (
 	"strings"
 
 	"logbook/internal/cells"
-
+	"logbook/internal/nbtest/expect"
 	"logbook/internal/nbtest/runner"
 )
 
 // A CellRun says how to run a cell again in the kernel, by the rules of its test.
 type CellRun struct {
 	Number int // among the cells that have code
-	Saved  runner.NotebookFileCell
+	Saved  expect.Cell
 	Code   string // what to send to the kernel; it may be empty
 	Skip   string // if it is set, Code only prepares for later cells, and the saved output stays
 }
@@ -99,7 +99,7 @@ func (s *step) withholds(c cells.Command) bool {
 func isForKernelModule(c cells.Command) bool {
 	name, _ := c.Magic()
 	script, inTemp := strings.CutPrefix(strings.TrimSpace(c.Text[1:]), "*")
-	return name == "goworkfix" || (c.Text[0] == '!' && inTemp && moduleCommand.MatchString(runner.NotebookCode(script)))
+	return name == "goworkfix" || (c.Text[0] == '!' && inTemp && moduleCommand.MatchString(expect.Code(script)))
 }
 
 // withoutCommands empties the lines of some commands, so that the other lines keep their numbers.
@@ -135,17 +135,17 @@ func preparation(source *cells.Source, commands []cells.Command) string {
 var failedCommand = regexp.MustCompile(`(?m)(exit status [1-9]\d*|signal: [a-z ]+)$`)
 
 // Check returns an error if a new run of the cell has failed, and the notebook does not expect that.
-func (r CellRun) Check(again runner.NotebookFileCell) error {
+func (r CellRun) Check(again expect.Cell) error {
 	const advice = "; if that is intended, give the cell the tag raises-exception"
-	statuses := func(c runner.NotebookFileCell) []string { return failedCommand.FindAllString(c.Stored().Stderr, -1) }
+	statuses := func(c expect.Cell) []string { return failedCommand.FindAllString(c.Stored().Stderr, -1) }
 
 	switch {
 	case again.Expected().Raises:
 		return nil
 	case again.Stored().Failed:
 		return errors.New("it failed" + advice)
-	case again.Verdict() == runner.NotebookFailing:
-		return errors.New(runner.NotebookFailingExercise)
+	case again.Verdict() == expect.Failing:
+		return errors.New(runner.FailingExercise)
 	case hasShellCommand(r.Code) && statuses(again) != nil && !slices.Equal(statuses(again), statuses(r.Saved)):
 		return errors.New("a shell command failed" + advice)
 	}

@@ -5,8 +5,7 @@ import (
 	"strings"
 
 	"logbook/internal/cells"
-
-	"logbook/internal/nbtest/runner"
+	"logbook/internal/nbtest/expect"
 )
 
 // runningCode returns the shell commands and the Go code that the cell's test may execute, without
@@ -28,7 +27,7 @@ func (s *step) runningCode() string {
 
 	var code strings.Builder
 	for _, part := range parts {
-		code.WriteString(joinLines(runner.NotebookCode(part)) + "\n")
+		code.WriteString(joinLines(expect.Code(part)) + "\n")
 	}
 	return code.String()
 }

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"logbook/internal/nbtest/runner"
+	"logbook/internal/nbtest/expect"
 )
 
 var (
@@ -45,7 +45,7 @@ func (f *pathFinder) scriptsRunBy(code string) (scripts string) {
 				name := path.Join(dir, match[1])
 				if script := f.readScript(name); script != "" && !seen[name] {
 					seen[name] = true
-					queue = append(queue, joinLines(runner.NotebookCode(script))+"\n")
+					queue = append(queue, joinLines(expect.Code(script))+"\n")
 					scripts += queue[len(queue)-1]
 				}
 			}

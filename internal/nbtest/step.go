@@ -7,14 +7,14 @@ import (
 	"strings"
 
 	"logbook/internal/cells"
-
+	"logbook/internal/nbtest/expect"
 	"logbook/internal/nbtest/runner"
 )
 
 // A step is what the test does for a cell.
 type step struct {
 	*cell
-	commands []runner.NotebookCommand
+	commands []runner.Command
 	acts     bool     // one of the commands does something
 	scripts  []string // the shell code that they run
 	omitted  []string // the commands that cannot run in a test
@@ -56,7 +56,7 @@ func (s *step) printsDisplays() bool {
 }
 
 func (s *step) call(method string, args ...string) {
-	s.commands = append(s.commands, runner.NotebookCommand{Method: method, Args: args})
+	s.commands = append(s.commands, runner.Command{Method: method, Args: args})
 	s.acts = s.acts || method != "omit"
 }
 
@@ -70,10 +70,10 @@ func (s *step) omit(command, why string) {
 func (s *step) callShell(command, script, method string, args ...string) {
 	switch {
 	case s.stored.Skipped || s.interrupted():
-	case runner.NotebookStartsTest(script):
+	case expect.StartsTest(script):
 		s.omit(command, "it would start a test from within this one")
 	default:
-		if logbookCommand.MatchString(runner.NotebookCode(script)) {
+		if logbookCommand.MatchString(expect.Code(script)) {
 			s.call("install", commandPackage())
 		}
 		s.call(method, args...)

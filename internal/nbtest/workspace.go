@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"logbook/internal/nbtest/runner"
+	"logbook/internal/nbtest/sandbox"
 )
 
 // A Workspace builds other programs in place of a notebook's cells, and runs them as the notebook's
@@ -22,7 +23,7 @@ type Workspace struct {
 	module   *module
 	leave    func()
 	steps    []*step
-	paths    runner.NotebookPaths
+	paths    sandbox.Paths
 	stopper  func() (string, error) // returns the program that stops a run's brokers
 }
 
@@ -138,13 +139,13 @@ func (w *Workspace) Build(ctx context.Context, cell int, code string) (executabl
 
 // A Run is one run of a workspace's notebook, with files and processes of its own.
 type Run struct {
-	*runner.NotebookRun
+	*runner.Run
 	workspace *Workspace
 }
 
 // Start begins a run.
 func (w *Workspace) Start() (*Run, error) {
-	r, err := runner.StartNotebookRun(w.notebook.dir, w.paths, "GOFLAGS="+w.module.goflags)
+	r, err := runner.StartRun(w.notebook.dir, w.paths, "GOFLAGS="+w.module.goflags)
 	if err != nil {
 		return nil, err
 	}
@@ -171,5 +172,5 @@ func (r *Run) Stop() {
 			cancel()
 		}
 	}
-	r.NotebookRun.Stop()
+	r.Run.Stop()
 }

@@ -12,7 +12,7 @@ import (
 
 	"logbook/internal/ipynb"
 	"logbook/internal/nbtest"
-	"logbook/internal/nbtest/runner"
+	"logbook/internal/nbtest/expect"
 )
 
 // rerun brings one notebook and its test up to date, or leaves both as they were.
@@ -159,7 +159,7 @@ func (r *rerunner) runCell(k kernel, path string, run nbtest.CellRun, outputs *t
 		return err
 	}
 	if err := run.Check(again); err != nil {
-		return fmt.Errorf("%w\n%s", err, runner.NotebookText(outputs.text(run.Number)))
+		return fmt.Errorf("%w\n%s", err, expect.Text(outputs.text(run.Number)))
 	}
 	return nil
 }

@@ -17,7 +17,7 @@ import (
 
 	"logbook/internal/ipynb"
 	"logbook/internal/nbtest"
-	"logbook/internal/nbtest/runner"
+	"logbook/internal/nbtest/expect"
 	"logbook/internal/testcache"
 )
 
@@ -67,7 +67,7 @@ func display(kind, text string) message {
 
 func verdict(text string) message {
 	m := display("text/html", "")
-	m.Metadata = map[string]any{runner.NotebookVerdictKey: text}
+	m.Metadata = map[string]any{expect.VerdictKey: text}
 	return m
 }
 

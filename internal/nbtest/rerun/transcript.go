@@ -6,7 +6,7 @@ import (
 
 	"logbook/internal/ipynb"
 	"logbook/internal/nbtest"
-	"logbook/internal/nbtest/runner"
+	"logbook/internal/nbtest/expect"
 )
 
 // A message is what a kernel publishes about a cell, in Jupyter's protocol.
@@ -65,7 +65,7 @@ func (t *transcript) update(m message) {
 }
 
 // result returns a cell with its new outputs, and those outputs as a notebook stores them.
-func (t *transcript) result(run nbtest.CellRun) (runner.NotebookFileCell, []ipynb.Output, error) {
+func (t *transcript) result(run nbtest.CellRun) (expect.Cell, []ipynb.Output, error) {
 	var outputs []ipynb.Output
 	for _, m := range t.cells[run.Number] {
 		outputs = append(outputs, m.output())

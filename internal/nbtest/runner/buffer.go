@@ -4,17 +4,17 @@ import (
 	"fmt"
 )
 
-// notebookKeptOutput is how much of each end of a stream is kept if it is not compared.
-const notebookKeptOutput = 1 << 20
+// keptOutput is how much of each end of a stream is kept if it is not compared.
+const keptOutput = 1 << 20
 
-// A notebookBuffer holds what a cell prints to one stream.
-type notebookBuffer struct {
+// A buffer holds what a cell prints to one stream.
+type buffer struct {
 	limit   int // if it is positive, only that many bytes are kept at each end
 	data    []byte
 	dropped int64
 }
 
-func (b *notebookBuffer) Write(p []byte) (int, error) {
+func (b *buffer) Write(p []byte) (int, error) {
 	b.data = append(b.data, p...)
 	if len(b.data) > 4*b.limit {
 		b.dropMiddle()
@@ -22,14 +22,14 @@ func (b *notebookBuffer) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func (b *notebookBuffer) dropMiddle() {
+func (b *buffer) dropMiddle() {
 	if excess := len(b.data) - 2*b.limit; b.limit > 0 && excess > 0 {
 		b.data = append(b.data[:b.limit], b.data[b.limit+excess:]...)
 		b.dropped += int64(excess)
 	}
 }
 
-func (b *notebookBuffer) String() string {
+func (b *buffer) String() string {
 	b.dropMiddle()
 	if b.dropped == 0 {
 		return string(b.data)

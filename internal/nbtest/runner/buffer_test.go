@@ -9,7 +9,7 @@ import (
 )
 
 func TestBufferKeepsBothEnds(t *testing.T) {
-	limited, whole := notebookBuffer{limit: 5}, notebookBuffer{}
+	limited, whole := buffer{limit: 5}, buffer{}
 	for _, text := range []string{"sta", "rt", strings.Repeat("x", 30), "y", "y", "end", ".."} {
 		fmt.Fprint(&limited, text)
 		fmt.Fprint(&whole, text)

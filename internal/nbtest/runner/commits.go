@@ -7,12 +7,12 @@ import (
 	"path/filepath"
 )
 
-// errNotebookCommit marks a commit that Logbook's clients have refused, since its log is not the
+// errCommit marks a commit that Logbook's clients have refused, since its log is not the
 // test's own. Package engine/internal/commitguard describes the files through which they know.
-var errNotebookCommit = errors.New("a commit was refused")
+var errCommit = errors.New("a commit was refused")
 
 // guardCommits makes Logbook's clients refuse to change the offsets in any log but the test's own.
-func (k *notebookKernel) guardCommits() error {
+func (k *kernel) guardCommits() error {
 	if k.paths.InPlace {
 		return nil
 	}
@@ -27,11 +27,11 @@ func (k *notebookKernel) guardCommits() error {
 }
 
 // takeRefusal returns an error if a commit has been refused since the last call.
-func (k *notebookKernel) takeRefusal() error {
+func (k *kernel) takeRefusal() error {
 	name := filepath.Join(k.scratch, "refusals")
 	message, err := os.ReadFile(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	return errors.Join(errNotebookCommit, errors.New(string(message)), err, os.Remove(name))
+	return errors.Join(errCommit, errors.New(string(message)), err, os.Remove(name))
 }

@@ -11,21 +11,23 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"logbook/internal/nbtest/sandbox"
 )
 
-// notebookCoverage adds the coverage of separately built cells to that of the test.
-type notebookCoverage struct {
+// coverage adds the coverage of separately built cells to that of the test.
+type coverage struct {
 	packages []string // that go test has instrumented
 	hash     string   // identifies the test binary in the names of coverage files
 }
 
-func notebookCoverDir() string { return flag.Lookup("test.gocoverdir").Value.String() }
+func testCoverDir() string { return flag.Lookup("test.gocoverdir").Value.String() }
 
-// newNotebookCoverage learns what is instrumented from a run of this binary without tests, since
+// newCoverage learns what is instrumented from a run of this binary without tests, since
 // go test does not pass on -coverpkg.
-func newNotebookCoverage(scratch string) (*notebookCoverage, error) {
-	cover := &notebookCoverage{}
-	if testing.CoverMode() == "" || notebookCoverDir() == "" {
+func newCoverage(scratch string) (*coverage, error) {
+	cover := &coverage{}
+	if testing.CoverMode() == "" || testCoverDir() == "" {
 		return cover, nil
 	}
 	executable, err := os.Executable()
@@ -48,14 +50,14 @@ func newNotebookCoverage(scratch string) (*notebookCoverage, error) {
 		}
 	}
 	cover.packages = slices.Compact(cover.packages)
-	for _, name := range notebookGlob(scratch, "covmeta.*") {
+	for _, name := range sandbox.Glob(scratch, "covmeta.*") {
 		cover.hash = filepath.Ext(name)[1:]
 	}
 	return cover, nil
 }
 
 // buildFlags returns the flags that instrument a cell, or nil if its own flags conflict with them.
-func (cover *notebookCoverage) buildFlags(goflags []string) []string {
+func (cover *coverage) buildFlags(goflags []string) []string {
 	conflicts := func(arg string) bool {
 		name := strings.TrimLeft(arg, "-")
 		return strings.HasPrefix(name, "cover") || (name == "race" && testing.CoverMode() != "atomic")
@@ -70,12 +72,12 @@ func (cover *notebookCoverage) buildFlags(goflags []string) []string {
 
 // collect hands a cell's coverage files to package testing, which merges those whose names contain
 // the hash of the test binary.
-func (cover *notebookCoverage) collect(dir string) error {
-	for _, file := range notebookGlob(dir, "cov*") {
+func (cover *coverage) collect(dir string) error {
+	for _, file := range sandbox.Glob(dir, "cov*") {
 		name := strings.Replace(filepath.Base(file), ".", "."+cover.hash, 1)
 		source, err := os.Open(file)
 		if err == nil {
-			err = notebookCopy(filepath.Join(notebookCoverDir(), name), source)
+			err = sandbox.CopyFile(filepath.Join(testCoverDir(), name), source)
 			source.Close()
 		}
 		if err != nil && !errors.Is(err, fs.ErrExist) {

@@ -7,39 +7,30 @@ import (
 	"io/fs"
 	"os"
 	"strings"
+
+	"logbook/internal/nbtest/expect"
 )
 
-// A cell can print any words, so lab.Exercise also reports its verdict in two other ways.
-const (
-	// NotebookVerdictsEnv names the file to which it appends a NotebookGrade in JSON.
-	NotebookVerdictsEnv = "LOGBOOK_TEST_VERDICTS"
-	// NotebookVerdictKey holds the verdict in the metadata of an invisible output.
-	NotebookVerdictKey = "logbook_verdict"
-)
+// VerdictsEnv names the file to which lab.Exercise appends a Grade in JSON, since a
+// cell can print any words.
+const VerdictsEnv = "LOGBOOK_TEST_VERDICTS"
 
-// The verdicts of an exercise.
-const (
-	NotebookPassed     = "PASSED"
-	NotebookFailing    = "FAILING"
-	NotebookNotStarted = "NOT STARTED"
-)
-
-// NotebookFailingExercise explains why a cell with a failing exercise fails.
-const NotebookFailingExercise = "its exercise is FAILING; if that is intended, " +
+// FailingExercise explains why a cell with a failing exercise fails.
+const FailingExercise = "its exercise is FAILING; if that is intended, " +
 	"give the cell the tag raises-exception"
 
-// A NotebookGrade is the outcome of a call of lab.Exercise. A call first reports a failure, which
+// A Grade is the outcome of a call of lab.Exercise. A call first reports a failure, which
 // stands if its process dies.
-type NotebookGrade struct {
+type Grade struct {
 	Call            string // the same in both reports of a call
 	Verdict, Reason string
 	Callers         []string // as FILE:LINE, innermost first
 }
 
-func (g NotebookGrade) isFailing() bool { return g.Verdict == NotebookFailing }
+func (g Grade) isFailing() bool { return g.Verdict == expect.Failing }
 
-// NotebookReadGrades returns the last report of each call in a file, which need not exist.
-func NotebookReadGrades(name string) (grades []NotebookGrade, err error) {
+// ReadGrades returns the last report of each call in a file, which need not exist.
+func ReadGrades(name string) (grades []Grade, err error) {
 	data, err := os.ReadFile(name)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
@@ -47,7 +38,7 @@ func NotebookReadGrades(name string) (grades []NotebookGrade, err error) {
 
 	index := map[string]int{} // by call
 	for line := range strings.Lines(string(data)) {
-		var g NotebookGrade
+		var g Grade
 		if err := json.Unmarshal([]byte(line), &g); err != nil {
 			return nil, fmt.Errorf("reading the verdict of an exercise: %w", err)
 		}
@@ -60,15 +51,4 @@ func NotebookReadGrades(name string) (grades []NotebookGrade, err error) {
 		}
 	}
 	return grades, nil
-}
-
-// Verdict returns the last verdict that lab.Exercise saved in the cell, or "". Releases before 1.6
-// saved none.
-func (c NotebookFileCell) Verdict() (verdict string) {
-	for _, o := range c.Outputs {
-		if saved, ok := o.Metadata[NotebookVerdictKey].(string); ok {
-			verdict = saved
-		}
-	}
-	return verdict
 }

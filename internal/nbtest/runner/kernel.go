@@ -17,14 +17,17 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"logbook/internal/nbtest/expect"
+	"logbook/internal/nbtest/sandbox"
 )
 
-// A notebookKernel holds what GoNB keeps from cell to cell, other than declarations.
-type notebookKernel struct {
-	notebookTest
+// A kernel holds what GoNB keeps from cell to cell, other than declarations.
+type kernel struct {
+	notebook
 	testDir  string
-	saved    map[int]NotebookOutput // by the number of the cell; empty without the notebook
-	coverage *notebookCoverage
+	saved    map[int]expect.Output // by the number of the cell; empty without the notebook
+	coverage *coverage
 	grace    time.Duration // how long before the timeout of go test a cell is stopped
 
 	movedOriginal bool  // some run has left one of the user's files in its copy
@@ -33,26 +36,26 @@ type notebookKernel struct {
 	// These last for one run of the notebook.
 	scratch   string
 	started   time.Time // by the clock of the file system, which may lag
-	files     *notebookFiles
+	files     *sandbox.Files
 	mayMove   bool // a cell or a script may move a file into the copy
 	group     int  // the process group of the cells
 	stopGroup func()
 	dir       string
 	env       []string
-	results   map[*notebookCell]*notebookResult
+	results   map[*cell]*result
 	reported  map[string]bool // by the name of the test
 
 	ctx     context.Context
-	current *notebookResult
+	current *result
 }
 
 var (
-	errNotebookTimeout = errors.New("it did not finish within the timeout of go test")
-	errNotebookBuild   = errors.New("it does not build")
+	errTimeout = errors.New("it did not finish within the timeout of go test")
+	errBuild   = errors.New("it does not build")
 )
 
 // runThrough runs each cell up to last that has not run yet, and returns the result of last.
-func (k *notebookKernel) runThrough(t *testing.T, last *notebookCell) *notebookResult {
+func (k *kernel) runThrough(t *testing.T, last *cell) *result {
 	t.Helper()
 	if k.startErr != nil {
 		t.Fatalf("%s did not start; see the first failure", k.name)
@@ -87,7 +90,7 @@ func (k *notebookKernel) runThrough(t *testing.T, last *notebookCell) *notebookR
 		}
 		r := k.run(c)
 		k.results[c] = r
-		skipped := errors.Is(r.err, errNotebookKeyboard)
+		skipped := errors.Is(r.err, errKeyboard)
 		if r.err != nil && c != last && !skipped && !c.expects(r.err) {
 			t.Logf("%s, cell %d, which runs first, failed: %v\n%s", k.name, c.number, r.err, r.printed())
 		}
@@ -96,9 +99,9 @@ func (k *notebookKernel) runThrough(t *testing.T, last *notebookCell) *notebookR
 }
 
 // restart begins a run that sees no file or process of the one before.
-func (k *notebookKernel) restart() error {
+func (k *kernel) restart() error {
 	k.stop()
-	if err := k.paths.checkMoved(); err != nil {
+	if err := k.paths.CheckMoved(); err != nil {
 		return err
 	}
 
@@ -120,28 +123,28 @@ func (k *notebookKernel) restart() error {
 	k.stopGroup = stopGroup
 
 	root := filepath.Join(k.scratch, "files")
-	k.files, err = notebookPrepare(root, filepath.Dir(k.testDir), k.paths, notebookDefaultLimits)
+	k.files, err = sandbox.Prepare(root, filepath.Dir(k.testDir), k.paths)
 	if err != nil {
 		return err
 	}
 
 	// A cell may move an original into the copy, and only stop checks that.
-	k.mayMove = k.paths.MayMove || k.files.hasMove()
-	if k.mayMove || k.files.links() != nil {
+	k.mayMove = k.paths.MayMove || k.files.HasMove()
+	if k.mayMove || k.files.Links() != nil {
 		keepScratch()
 	}
 
 	const separator = string(filepath.ListSeparator)
-	k.results = map[*notebookCell]*notebookResult{}
+	k.results = map[*cell]*result{}
 	k.reported = map[string]bool{}
-	k.dir = k.files.root + k.files.dir
+	k.dir = k.files.Root + k.files.Dir
 	k.env = append(os.Environ(),
 		"GONB_PIPE=",
 		"GONB_DIR="+k.dir,
 		"GONB_TMP_DIR="+filepath.Join(k.scratch, "gonb"),
 		"LOGBOOK_LAB="+filepath.Join(k.scratch, "lab"),
 		"PATH="+os.Getenv("PATH")+separator+filepath.Join(k.scratch, "bin"),
-		notebookActiveEnv+"="+k.testDir+separator+k.digest+separator+os.Getenv(notebookActiveEnv))
+		activeEnv+"="+k.testDir+separator+k.digest+separator+os.Getenv(activeEnv))
 
 	return errors.Join(k.guardCommits(), os.MkdirAll(k.getenv("GONB_TMP_DIR"), 0o755))
 }
@@ -149,17 +152,17 @@ func (k *notebookKernel) restart() error {
 // preventCaching keeps the go command, which does not see what a child process reads, from reusing
 // a result. It does not if the test has visited a directory that is gone, as that of the test binary
 // will be.
-func (k *notebookKernel) preventCaching() error {
+func (k *kernel) preventCaching() error {
 	executable, err := os.Executable()
 	return errors.Join(err, os.Chdir(filepath.Dir(executable)), os.Chdir(k.testDir))
 }
 
 // stop ends the current run, if there is one.
-func (k *notebookKernel) stop() {
+func (k *kernel) stop() {
 	if k.scratch == "" {
 		return
 	}
-	notebookCleanup(filepath.Join(k.scratch, "lab"))
+	cleanup(filepath.Join(k.scratch, "lab"))
 	k.stopGroup()
 	if !k.mustKeepScratch() {
 		os.RemoveAll(k.scratch)
@@ -169,23 +172,23 @@ func (k *notebookKernel) stop() {
 }
 
 // asInKernel replaces the file names that a cell prints only in a test.
-func (k *notebookKernel) asInKernel(output string) string {
-	output = strings.ReplaceAll(output, k.files.root+k.files.dir, filepath.Dir(k.testDir))
-	output = strings.ReplaceAll(output, k.files.root, "")
+func (k *kernel) asInKernel(output string) string {
+	output = strings.ReplaceAll(output, k.files.Root+k.files.Dir, filepath.Dir(k.testDir))
+	output = strings.ReplaceAll(output, k.files.Root, "")
 	return regexp.MustCompile(regexp.QuoteMeta(k.name)+`#cell\d+`).ReplaceAllString(output, "main.go")
 }
 
-func (k *notebookKernel) run(c *notebookCell) *notebookResult {
-	r := &notebookResult{}
+func (k *kernel) run(c *cell) *result {
+	r := &result{}
 	if k.solved && !c.isTest() { // nothing reads the whole output
-		r.stdout.limit, r.stderr.limit = notebookKeptOutput, notebookKeptOutput
+		r.stdout.limit, r.stderr.limit = keptOutput, keptOutput
 	}
 	k.current = r
 	verdicts := filepath.Join(k.scratch, fmt.Sprint("verdicts", c.number))
-	k.setenv(NotebookVerdictsEnv, verdicts)
-	k.setenv(NotebookMarkdownEnv, "print")
+	k.setenv(VerdictsEnv, verdicts)
+	k.setenv(MarkdownEnv, "print")
 	if c.ignoresRich {
-		k.setenv(NotebookMarkdownEnv, "")
+		k.setenv(MarkdownEnv, "")
 	}
 	if c.commands != nil {
 		c.commands(k)
@@ -202,30 +205,30 @@ func (k *notebookKernel) run(c *notebookCell) *notebookResult {
 		r.err = k.runShared(c)
 	}
 
-	grades, err := NotebookReadGrades(verdicts)
+	grades, err := ReadGrades(verdicts)
 	r.grades = grades
 	r.err = cmp.Or(k.takeRefusal(), r.err, err)
 	return r
 }
 
 // runShared runs a cell whose code is in the test binary.
-func (k *notebookKernel) runShared(c *notebookCell) error {
+func (k *kernel) runShared(c *cell) error {
 	executable, err := os.Executable()
 	if err != nil {
 		return err
 	}
 	cmd := k.process(executable)
-	cmd.Env = append(cmd.Env, notebookCellEnv+"="+c.id())
+	cmd.Env = append(cmd.Env, cellEnv+"="+c.id())
 	if c.isTest() {
 		cmd.Args = append(cmd.Args, "-test.v", "-test.run=^("+strings.Join(c.tests, "|")+")$")
 	}
-	return k.runProgram(c, cmd, notebookCoverDir())
+	return k.runProgram(c, cmd, testCoverDir())
 }
 
 // runSeparate builds and runs a cell that has a file of its own.
-func (k *notebookKernel) runSeparate(c *notebookCell) (err error) {
+func (k *kernel) runSeparate(c *cell) (err error) {
 	if k.coverage == nil {
-		if k.coverage, err = newNotebookCoverage(k.scratch); err != nil {
+		if k.coverage, err = newCoverage(k.scratch); err != nil {
 			return err
 		}
 	}
@@ -236,7 +239,7 @@ func (k *notebookKernel) runSeparate(c *notebookCell) (err error) {
 		args = []string{"test", "-c", "-vet=off", "-o", binary}
 	}
 	coverFlags := k.coverage.buildFlags(c.goflags)
-	args = slices.Concat(args, coverFlags, notebookBuildFlags(c.goflags), []string{c.file})
+	args = slices.Concat(args, coverFlags, buildFlags(c.goflags), []string{c.file})
 	if err := k.build(args...); err != nil {
 		return err
 	}
@@ -253,10 +256,10 @@ func (k *notebookKernel) runSeparate(c *notebookCell) (err error) {
 	return errors.Join(err, k.coverage.collect(coverDir))
 }
 
-// notebookBuildFlags returns the flags that this binary was built with, and then a cell's own. The
+// buildFlags returns the flags that this binary was built with, and then a cell's own. The
 // tags of both apply.
-func notebookBuildFlags(goflags []string) (flags []string) {
-	tags := NotebookTags(goflags)
+func buildFlags(goflags []string) (flags []string) {
+	tags := Tags(goflags)
 	if info, ok := debug.ReadBuildInfo(); ok {
 		for _, s := range info.Settings {
 			switch s.Key {
@@ -275,8 +278,8 @@ func notebookBuildFlags(goflags []string) (flags []string) {
 	return flags
 }
 
-// NotebookTags returns the build tags in some flags, separated by commas.
-func NotebookTags(goflags []string) (tags string) {
+// Tags returns the build tags in some flags, separated by commas.
+func Tags(goflags []string) (tags string) {
 	for i, arg := range goflags {
 		name, value, hasValue := strings.Cut(strings.TrimLeft(arg, "-"), "=")
 		if name == "tags" && hasValue {
@@ -288,7 +291,7 @@ func NotebookTags(goflags []string) (tags string) {
 	return strings.ReplaceAll(tags, " ", ",")
 }
 
-func (k *notebookKernel) runProgram(c *notebookCell, cmd *exec.Cmd, coverDir string) error {
+func (k *kernel) runProgram(c *cell, cmd *exec.Cmd, coverDir string) error {
 	if c.isTest() {
 		cmd.Args = append(cmd.Args, c.testFlags()...)
 	}
@@ -311,7 +314,7 @@ func (k *notebookKernel) runProgram(c *notebookCell, cmd *exec.Cmd, coverDir str
 	return k.wait(cmd)
 }
 
-func (k *notebookKernel) build(args ...string) error {
+func (k *kernel) build(args ...string) error {
 	cmd := exec.CommandContext(k.ctx, "go", args...)
 	cmd.Dir = k.testDir
 	cmd.Env = append(slices.Clone(k.env), "PWD="+k.testDir)
@@ -320,30 +323,30 @@ func (k *notebookKernel) build(args ...string) error {
 	case err == nil:
 		return nil
 	case k.ctx.Err() != nil:
-		return errNotebookTimeout
+		return errTimeout
 	}
-	return fmt.Errorf("%w: go %s: %w\n%s", errNotebookBuild, args[0], err, out)
+	return fmt.Errorf("%w: go %s: %w\n%s", errBuild, args[0], err, out)
 }
 
-func (k *notebookKernel) process(name string, args ...string) *exec.Cmd {
+func (k *kernel) process(name string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(k.ctx, name, args...)
 	cmd.Dir = k.dir
 	cmd.Env = append(slices.Clone(k.env), "PWD="+k.dir)
 	cmd.Stdout, cmd.Stderr = &k.current.stdout, &k.current.stderr
 	if k.group != 0 {
-		cmd.SysProcAttr = notebookGroup(k.group)
+		cmd.SysProcAttr = groupAttributes(k.group)
 	}
 	return cmd
 }
 
-func (k *notebookKernel) wait(cmd *exec.Cmd) error {
+func (k *kernel) wait(cmd *exec.Cmd) error {
 	return k.outcome(cmd.Run())
 }
 
 // outcome returns what the error of a cell's process means for the cell.
-func (k *notebookKernel) outcome(err error) error {
+func (k *kernel) outcome(err error) error {
 	if k.ctx.Err() != nil {
-		return errNotebookTimeout
+		return errTimeout
 	}
 	return err
 }
@@ -351,9 +354,9 @@ func (k *notebookKernel) outcome(err error) error {
 // startGroup starts a process group for the cells, which is killed when stop is called or this
 // process dies. So what a cell leaves running ends with the test, as it ends with the kernel. The
 // scratch directory is then removed, even after Ctrl-C, unless keepScratch has been called.
-func (k *notebookKernel) startGroup() (stop, keepScratch func()) {
+func (k *kernel) startGroup() (stop, keepScratch func()) {
 	leader := exec.Command("sh", "-c", "read line; kill -s KILL 0")
-	leader.SysProcAttr = notebookGroup(0)
+	leader.SysProcAttr = groupAttributes(0)
 	pipe, inErr := leader.StdinPipe()
 	alive, outErr := leader.StdoutPipe()
 	if leader.SysProcAttr == nil || inErr != nil || outErr != nil || leader.Start() != nil {
@@ -362,7 +365,7 @@ func (k *notebookKernel) startGroup() (stop, keepScratch func()) {
 	k.group = leader.Process.Pid
 
 	remover := exec.Command("sh", "-c", `read line; rm -rf -- "$0"`, k.scratch)
-	remover.SysProcAttr = notebookGroup(0)
+	remover.SysProcAttr = groupAttributes(0)
 	remover.Stdin = alive
 	_ = remover.Start() // a run that ends normally does not need it
 
@@ -380,14 +383,14 @@ func (k *notebookKernel) startGroup() (stop, keepScratch func()) {
 }
 
 // killGroup kills the processes of the cells.
-func (k *notebookKernel) killGroup() {
+func (k *kernel) killGroup() {
 	if k.group != 0 {
 		_ = exec.Command("sh", "-c", fmt.Sprint("kill -s KILL -- -", k.group)).Run() // it may have ended
 	}
 }
 
-// notebookGroup returns the attributes that put a process in a group, or nil on Windows, which lacks these fields.
-func notebookGroup(id int) *syscall.SysProcAttr {
+// groupAttributes returns the attributes that put a process in a group, or nil on Windows, which lacks these fields.
+func groupAttributes(id int) *syscall.SysProcAttr {
 	attributes := &syscall.SysProcAttr{}
 	fields := reflect.ValueOf(attributes).Elem()
 	if !fields.FieldByName("Setpgid").IsValid() {
@@ -401,23 +404,23 @@ func notebookGroup(id int) *syscall.SysProcAttr {
 // The methods below are the kernel's commands. After one has failed, the rest of the cell does not run.
 
 // shell is a line that starts with !.
-func (k *notebookKernel) shell(line string) { k.runCommand(k.bash(line)) }
+func (k *kernel) shell(line string) { k.runCommand(k.bash(line)) }
 
-func (k *notebookKernel) bash(line string) *exec.Cmd {
+func (k *kernel) bash(line string) *exec.Cmd {
 	cmd := k.process("bash", "-c", line)
 	cmd.Args[0] = "/bin/bash" // as in the kernel, since bash puts this name in its error messages
 	return cmd
 }
 
 // shellInTemp is a line that starts with !*.
-func (k *notebookKernel) shellInTemp(line string) {
+func (k *kernel) shellInTemp(line string) {
 	cmd := k.bash(line)
 	cmd.Dir = k.getenv("GONB_TMP_DIR")
 	k.runCommand(cmd)
 }
 
 // script is %%script, %%bash or %%sh.
-func (k *notebookKernel) script(input, name string, args ...string) {
+func (k *kernel) script(input, name string, args ...string) {
 	cmd := k.process(name, args...)
 	cmd.Stdin = strings.NewReader(input)
 	k.runCommand(cmd)
@@ -425,7 +428,7 @@ func (k *notebookKernel) script(input, name string, args ...string) {
 
 // runCommand runs a shell command. As in the kernel, a failure prints its status, and the cell
 // goes on.
-func (k *notebookKernel) runCommand(cmd *exec.Cmd) {
+func (k *kernel) runCommand(cmd *exec.Cmd) {
 	r := k.current
 	if r.err != nil {
 		return
@@ -439,7 +442,7 @@ func (k *notebookKernel) runCommand(cmd *exec.Cmd) {
 }
 
 // install builds a command for the shell, unless one of that name is on the PATH.
-func (k *notebookKernel) install(pkg string) {
+func (k *kernel) install(pkg string) {
 	if _, err := exec.LookPath(filepath.Base(pkg)); err == nil || k.current.err != nil {
 		return
 	}
@@ -449,16 +452,16 @@ func (k *notebookKernel) install(pkg string) {
 }
 
 // omit stands for a command that cannot run in a test.
-func (k *notebookKernel) omit(command string) { k.current.omitted = append(k.current.omitted, command) }
+func (k *kernel) omit(command string) { k.current.omitted = append(k.current.omitted, command) }
 
 // setenv is %env.
-func (k *notebookKernel) setenv(name, value string) {
+func (k *kernel) setenv(name, value string) {
 	if k.current.err == nil {
 		k.env = append(k.env, name+"="+value)
 	}
 }
 
-func (k *notebookKernel) getenv(name string) string {
+func (k *kernel) getenv(name string) string {
 	for _, entry := range slices.Backward(k.env) {
 		if value, ok := strings.CutPrefix(entry, name+"="); ok {
 			return value
@@ -468,7 +471,7 @@ func (k *notebookKernel) getenv(name string) string {
 }
 
 // cd is %cd.
-func (k *notebookKernel) cd(dir string) {
+func (k *kernel) cd(dir string) {
 	dir = k.path(dir)
 	_, err := os.Stat(dir + "/.")
 	k.current.err = cmp.Or(k.current.err, err)
@@ -479,7 +482,7 @@ func (k *notebookKernel) cd(dir string) {
 }
 
 // writeFile is %%writefile. The mode is "truncate" or "append".
-func (k *notebookKernel) writeFile(name, mode, text string) {
+func (k *kernel) writeFile(name, mode, text string) {
 	if f := k.create(name, mode); f != nil {
 		_, err := f.WriteString(text)
 		k.current.err = errors.Join(err, f.Close())
@@ -487,9 +490,9 @@ func (k *notebookKernel) writeFile(name, mode, text string) {
 }
 
 // capture is %capture.
-func (k *notebookKernel) capture(name, mode string) { k.current.capture = k.create(name, mode) }
+func (k *kernel) capture(name, mode string) { k.current.capture = k.create(name, mode) }
 
-func (k *notebookKernel) create(name, mode string) (f *os.File) {
+func (k *kernel) create(name, mode string) (f *os.File) {
 	flags := os.O_WRONLY | os.O_CREATE | os.O_TRUNC
 	if mode == "append" {
 		flags = os.O_WRONLY | os.O_CREATE | os.O_APPEND
@@ -500,7 +503,7 @@ func (k *notebookKernel) create(name, mode string) (f *os.File) {
 	return f
 }
 
-func (k *notebookKernel) path(name string) string {
+func (k *kernel) path(name string) string {
 	if name == "~" || strings.HasPrefix(name, "~/") {
 		name = k.getenv("HOME") + name[1:]
 	}

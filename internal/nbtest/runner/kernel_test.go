@@ -10,8 +10,8 @@ import (
 
 // Stopping the group only closes a pipe, as the death of the test does.
 func TestScratchEndsWithTheGroup(t *testing.T) {
-	dir := makeModule(t, "")
-	k := &notebookKernel{scratch: t.TempDir()}
+	dir := makeFiles(t)
+	k := &kernel{scratch: t.TempDir()}
 	require.NoError(t, os.Symlink(dir, k.scratch+"/link"))
 
 	stop, _ := k.startGroup()
@@ -22,11 +22,11 @@ func TestScratchEndsWithTheGroup(t *testing.T) {
 
 // The job writes only once the shell that started it has ended.
 func TestCellWaitsForABackgroundJobThatHoldsItsOutput(t *testing.T) {
-	k := &notebookKernel{scratch: t.TempDir(), ctx: t.Context(), env: os.Environ()}
+	k := &kernel{scratch: t.TempDir(), ctx: t.Context(), env: os.Environ()}
 	stop, _ := k.startGroup()
 	defer stop()
 
-	r := k.run(&notebookCell{commands: func(k *notebookKernel) {
+	r := k.run(&cell{commands: func(k *kernel) {
 		assert.Zero(t, k.bash("").WaitDelay, "the wait has no limit of its own")
 		k.shell("sleep 3600 > /dev/null 2>&1 &")
 		k.shell("(while kill -0 $$ 2> /dev/null; do sleep 0.01; done; echo late) &")
@@ -36,7 +36,7 @@ func TestCellWaitsForABackgroundJobThatHoldsItsOutput(t *testing.T) {
 }
 
 func TestKillingTheGroupEndsABackgroundJob(t *testing.T) {
-	k := &notebookKernel{scratch: t.TempDir(), ctx: t.Context(), current: &notebookResult{}}
+	k := &kernel{scratch: t.TempDir(), ctx: t.Context(), current: &result{}}
 	stop, _ := k.startGroup()
 	defer stop()
 

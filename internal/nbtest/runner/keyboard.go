@@ -9,14 +9,14 @@ import (
 	"time"
 )
 
-var errNotebookKeyboard = errors.New("it reads the keyboard")
+var errKeyboard = errors.New("it reads the keyboard")
 
-// waitWithoutKeyboard is like wait, but ends the program with errNotebookKeyboard if it reads its
+// waitWithoutKeyboard is like wait, but ends the program with errKeyboard if it reads its
 // standard input, where it would wait for a person in the kernel.
 //
 // The input is a file with one space. The program shares the file's offset with this process, so a
 // read shows as a change of the offset.
-func (k *notebookKernel) waitWithoutKeyboard(cmd *exec.Cmd) error {
+func (k *kernel) waitWithoutKeyboard(cmd *exec.Cmd) error {
 	path := filepath.Join(k.scratch, "keyboard")
 	if err := os.WriteFile(path, []byte(" "), 0o600); err != nil {
 		return err
@@ -52,7 +52,7 @@ func (k *notebookKernel) waitWithoutKeyboard(cmd *exec.Cmd) error {
 			}
 		case err := <-exited:
 			if hasRead() {
-				return errNotebookKeyboard
+				return errKeyboard
 			}
 			return k.outcome(err)
 		}

@@ -6,34 +6,36 @@ import (
 	"os/exec"
 	"path/filepath"
 	"time"
+
+	"logbook/internal/nbtest/sandbox"
 )
 
 // This file is for logbook notebook grade. Generated tests do not include it.
 
-// A NotebookRun is one run of a notebook, as in its test, whose caller builds the cells' programs.
+// A Run is one run of a notebook, as in its test, whose caller builds the cells' programs.
 // Several runs may go on at once.
-type NotebookRun struct {
-	kernel notebookKernel
+type Run struct {
+	kernel kernel
 	cells  int
 }
 
-// A NotebookCommand is a line of a cell that starts with % or !, as a call of a kernel's method.
-type NotebookCommand struct {
+// A Command is a line of a cell that starts with % or !, as a call of a kernel's method.
+type Command struct {
 	Method string
 	Args   []string
 }
 
-// A NotebookOutcome is what a cell has done.
-type NotebookOutcome struct {
+// A Outcome is what a cell has done.
+type Outcome struct {
 	Stderr string // without the middle, if it is long
-	Grades []NotebookGrade
+	Grades []Grade
 	Err    error
 }
 
-// StartNotebookRun copies the files for a notebook in dir. The cells get env besides the
+// StartRun copies the files for a notebook in dir. The cells get env besides the
 // environment of this process.
-func StartNotebookRun(dir string, paths NotebookPaths, env ...string) (*NotebookRun, error) {
-	r := &NotebookRun{}
+func StartRun(dir string, paths sandbox.Paths, env ...string) (*Run, error) {
+	r := &Run{}
 	k := &r.kernel
 	k.paths = paths
 	k.solved = true
@@ -48,17 +50,17 @@ func StartNotebookRun(dir string, paths NotebookPaths, env ...string) (*Notebook
 }
 
 // Lab returns the directory that is LOGBOOK_LAB in the cells.
-func (r *NotebookRun) Lab() string { return r.kernel.getenv("LOGBOOK_LAB") }
+func (r *Run) Lab() string { return r.kernel.getenv("LOGBOOK_LAB") }
 
 // Stop ends the cells' processes and removes their files.
-func (r *NotebookRun) Stop() { r.kernel.stop() }
+func (r *Run) Stop() { r.kernel.stop() }
 
 // RunCommands runs the commands of a cell. As in the kernel, the status of a shell is no error.
-func (r *NotebookRun) RunCommands(ctx context.Context, commands []NotebookCommand) error {
+func (r *Run) RunCommands(ctx context.Context, commands []Command) error {
 	stop := context.AfterFunc(ctx, r.kernel.killGroup) // a background job may hold the output
 	defer stop()
 
-	return r.run(ctx, func(k *notebookKernel) {
+	return r.run(ctx, func(k *kernel) {
 		for _, c := range commands {
 			k.call(c)
 		}
@@ -66,8 +68,8 @@ func (r *NotebookRun) RunCommands(ctx context.Context, commands []NotebookComman
 }
 
 // RunProgram runs the program of a cell.
-func (r *NotebookRun) RunProgram(ctx context.Context, executable string) NotebookOutcome {
-	return r.run(ctx, func(k *notebookKernel) {
+func (r *Run) RunProgram(ctx context.Context, executable string) Outcome {
+	return r.run(ctx, func(k *kernel) {
 		cmd := k.process(executable)
 		cmd.WaitDelay = 5 * time.Second // for a child process that holds the output
 		if err := k.wait(cmd); !errors.Is(err, exec.ErrWaitDelay) {
@@ -76,18 +78,18 @@ func (r *NotebookRun) RunProgram(ctx context.Context, executable string) Noteboo
 	})
 }
 
-func (r *NotebookRun) run(ctx context.Context, body func(*notebookKernel)) NotebookOutcome {
+func (r *Run) run(ctx context.Context, body func(*kernel)) Outcome {
 	r.cells++
 	r.kernel.ctx = ctx
-	result := r.kernel.run(&notebookCell{number: r.cells, commands: body})
-	if errors.Is(result.err, errNotebookTimeout) {
+	result := r.kernel.run(&cell{number: r.cells, commands: body})
+	if errors.Is(result.err, errTimeout) {
 		result.err = context.Cause(ctx)
 	}
-	return NotebookOutcome{result.stderr.String(), result.grades, result.err}
+	return Outcome{result.stderr.String(), result.grades, result.err}
 }
 
 // call does what the code that a generated test has for a command would do.
-func (k *notebookKernel) call(c NotebookCommand) {
+func (k *kernel) call(c Command) {
 	switch args := c.Args; c.Method {
 	case "shell":
 		k.shell(args[0])

@@ -1,6 +1,9 @@
-// Package runner runs the cells of a notebook as the kernel does. Package nbtest copies it into
-// each test that it generates, so it may import only the standard library and cells.Split, and must
-// compile with Go 1.27. Its top-level names share a scope with the notebook's.
+// Package runner runs the cells of a notebook as the kernel does, among the files of package sandbox,
+// and compares their output by the rules of package expect.
+//
+// Package nbtest joins the three into one file of each test that it generates, and gives their
+// top-level names a prefix. So they may import only each other, cells.Split and the standard
+// library, and must compile with Go 1.27.
 package runner
 
 import (
@@ -11,42 +14,45 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"logbook/internal/nbtest/expect"
+	"logbook/internal/nbtest/sandbox"
 )
 
-// A notebookTest is what the generated test knows about its notebook.
-type notebookTest struct {
+// A notebook is what the generated test knows about its notebook.
+type notebook struct {
 	name    string
-	digest  string // see NotebookDigest
+	digest  string // see Digest
 	command string // regenerates the test
-	cells   []*notebookCell
-	paths   NotebookPaths
+	cells   []*cell
+	paths   sandbox.Paths
 
 	ephemeralBrokers bool // another library starts brokers, on ports that the system chooses
 
-	solved     bool                // the exercises must pass, and saved outputs do not count
-	statements []notebookStatement // if solved is set
+	solved     bool        // the exercises must pass, and saved outputs do not count
+	statements []statement // if solved is set
 }
 
 const (
-	// notebookCellEnv tells a child process which cell it is.
-	notebookCellEnv = "LOGBOOK_TEST_CELL"
-	// notebookActiveEnv lists the directory and the digest of each notebook test that is running,
+	// cellEnv tells a child process which cell it is.
+	cellEnv = "LOGBOOK_TEST_CELL"
+	// activeEnv lists the directory and the digest of each notebook test that is running,
 	// innermost first.
-	notebookActiveEnv = "LOGBOOK_TEST_NOTEBOOKS"
-	// NotebookMarkdownEnv is set if a cell is to print the Markdown that it displays.
-	NotebookMarkdownEnv = "LOGBOOK_TEST_MARKDOWN"
+	activeEnv = "LOGBOOK_TEST_NOTEBOOKS"
+	// MarkdownEnv is set if a cell is to print the Markdown that it displays.
+	MarkdownEnv = "LOGBOOK_TEST_MARKDOWN"
 )
 
-// notebookSession is nil in the process of a cell.
-var notebookSession *notebookKernel
+// session is nil in the process of a cell.
+var session *kernel
 
-// notebookCleanup ends each run. It gets the directory that is LOGBOOK_LAB in the cells.
-var notebookCleanup = func(string) {}
+// cleanup ends each run. It gets the directory that is LOGBOOK_LAB in the cells.
+var cleanup = func(string) {}
 
-// runNotebook is the body of TestMain. In the process of a cell, it runs that cell instead.
-func runNotebook(m *testing.M, n notebookTest) {
+// runMain is the body of TestMain. In the process of a cell, it runs that cell instead.
+func runMain(m *testing.M, n notebook) {
 	for _, c := range n.cells {
-		if os.Getenv(notebookCellEnv) != c.id() {
+		if os.Getenv(cellEnv) != c.id() {
 			continue
 		}
 		if c.main == nil {
@@ -57,7 +63,7 @@ func runNotebook(m *testing.M, n notebookTest) {
 	}
 
 	testDir, err := os.Getwd()
-	var file *NotebookFile
+	var file *expect.Notebook
 	if err == nil {
 		file, err = n.readNotebook(filepath.Dir(testDir))
 	}
@@ -66,10 +72,10 @@ func runNotebook(m *testing.M, n notebookTest) {
 		os.Exit(1)
 	}
 
-	notebookSession = &notebookKernel{notebookTest: n, testDir: testDir, saved: file.outputs()}
+	session = &kernel{notebook: n, testDir: testDir, saved: file.Outputs()}
 	defer func() {
-		notebookSession.stop()
-		if notebookSession.movedOriginal {
+		session.stop()
+		if session.movedOriginal {
 			os.Exit(1)
 		}
 	}()
@@ -77,28 +83,28 @@ func runNotebook(m *testing.M, n notebookTest) {
 }
 
 // isStartedByItself reports whether one of the notebook's cells has started this process.
-func (n *notebookTest) isStartedByItself() bool {
-	return slices.Contains(filepath.SplitList(os.Getenv(notebookActiveEnv)), n.digest)
+func (n *notebook) isStartedByItself() bool {
+	return slices.Contains(filepath.SplitList(os.Getenv(activeEnv)), n.digest)
 }
 
 // readNotebook returns the notebook in dir, or an error if it has changed. A test may be kept
 // without its notebook, which then counts as empty.
-func (n *notebookTest) readNotebook(dir string) (*NotebookFile, error) {
-	file, err := NotebookRead(filepath.Join(dir, n.name))
+func (n *notebook) readNotebook(dir string) (*expect.Notebook, error) {
+	file, err := expect.Read(filepath.Join(dir, n.name))
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		fmt.Printf("%s is not in %s, so this test may be out of date\n", n.name, dir)
-		return &NotebookFile{}, nil
+		return &expect.Notebook{}, nil
 	case err != nil:
 		return nil, err
 	case n.solved:
 		file.ClearOutputs()
 	}
 
-	if NotebookDigest(file) != n.digest {
+	if expect.Digest(file) != n.digest {
 		problem := "has changed since this test was generated"
 		if !file.HasOutputs() && !n.solved {
-			problem += "; " + NotebookNoOutputs
+			problem += "; " + expect.NoOutputs
 		}
 		return nil, fmt.Errorf("%s %s; to regenerate the test, run in %s: %s",
 			n.name, problem, dir, n.command)

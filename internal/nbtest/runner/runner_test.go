@@ -9,9 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var commandsCell = &notebookCell{
+var commandsCell = &cell{
 	number: 1,
-	commands: func(k *notebookKernel) {
+	commands: func(k *kernel) {
 		k.install("example.invalid/sh")
 		k.cd(k.getenv("GONB_TMP_DIR"))
 		k.setenv("NAME", "note")
@@ -27,20 +27,20 @@ var commandsCell = &notebookCell{
 	displays: []string{"picture"},
 }
 
-var testsCell = &notebookCell{
+var testsCell = &cell{
 	number:    2,
 	tests:     []string{"TestDelegate"},
 	anyOutput: "assertions decide",
-	commands:  func(k *notebookKernel) { k.omit("%widgets") },
+	commands:  func(k *kernel) { k.omit("%widgets") },
 }
 
 func TestMain(m *testing.M) {
-	runNotebook(m, notebookTest{name: "runner.ipynb", cells: []*notebookCell{commandsCell, testsCell}})
+	runMain(m, notebook{name: "runner.ipynb", cells: []*cell{commandsCell, testsCell}})
 }
 
 func TestCommands(t *testing.T) {
 	commandsCell.check(t)
-	captured, err := os.ReadFile(filepath.Join(notebookSession.dir, "captured"))
+	captured, err := os.ReadFile(filepath.Join(session.dir, "captured"))
 	require.NoError(t, err)
 	assert.Contains(t, string(captured), "a\npicture\nb\n")
 }

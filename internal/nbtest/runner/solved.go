@@ -7,31 +7,33 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"logbook/internal/nbtest/expect"
 )
 
-// A notebookStatement is a statement in the main function of a cell. Any of them may grade, through
+// A statement is a statement in the main function of a cell. Any of them may grade, through
 // a function of the notebook or of a package.
-type notebookStatement struct {
+type statement struct {
 	cell, first, last int    // first and last are lines
 	key               string // the same for statements that check the same thing
 	code              string // shortened
 	grades            bool   // it calls lab.Exercise or lab.Grade itself
 }
 
-// A notebookExercise is an exercise and its verdict in a cell.
-type notebookExercise struct {
-	NotebookGrade
+// A exercise is an exercise and its verdict in a cell.
+type exercise struct {
+	Grade
 	key, code string
 	cell      int
 }
 
-var notebookPosition = regexp.MustCompile(`#cell(\d+):(\d+)$`)
+var position = regexp.MustCompile(`#cell(\d+):(\d+)$`)
 
 // statementOf returns the statement from which an exercise was graded while a cell ran. If that is
 // not in a main function, it is known only by its place.
-func (n *notebookTest) statementOf(g NotebookGrade, running int) notebookStatement {
+func (n *notebook) statementOf(g Grade, running int) statement {
 	for _, caller := range slices.Backward(g.Callers) {
-		match := notebookPosition.FindStringSubmatch(caller)
+		match := position.FindStringSubmatch(caller)
 		if match == nil {
 			continue
 		}
@@ -43,24 +45,24 @@ func (n *notebookTest) statementOf(g NotebookGrade, running int) notebookStateme
 				return s
 			}
 		}
-		return notebookStatement{key: caller, code: fmt.Sprintf("the check in cell %d, line %d", cell, line)}
+		return statement{key: caller, code: fmt.Sprintf("the check in cell %d, line %d", cell, line)}
 	}
-	return notebookStatement{key: fmt.Sprint("cell ", running), code: "a check in another program or package"}
+	return statement{key: fmt.Sprint("cell ", running), code: "a check in another program or package"}
 }
 
 // exercisesOf returns the exercises of a cell, given its result.
-func (n *notebookTest) exercisesOf(cell int, r *notebookResult) (exercises []notebookExercise) {
+func (n *notebook) exercisesOf(cell int, r *result) (exercises []exercise) {
 	counts := map[string]int{}
-	add := func(s notebookStatement, g NotebookGrade) {
+	add := func(s statement, g Grade) {
 		counts[s.key]++ // a loop or a function may grade several exercises
 		code := s.code
 		if counts[s.key] > 1 {
 			code += fmt.Sprintf(" (check %d)", counts[s.key])
 		}
-		exercises = append(exercises, notebookExercise{g, fmt.Sprint(s.key, "/", counts[s.key]), code, cell})
+		exercises = append(exercises, exercise{g, fmt.Sprint(s.key, "/", counts[s.key]), code, cell})
 	}
 
-	graded := map[notebookStatement]bool{}
+	graded := map[statement]bool{}
 	for _, g := range r.grades {
 		s := n.statementOf(g, cell)
 		graded[s] = true
@@ -71,9 +73,9 @@ func (n *notebookTest) exercisesOf(cell int, r *notebookResult) (exercises []not
 		switch {
 		case s.cell != cell || !s.grades || graded[s]:
 		case r.err != nil:
-			add(s, NotebookGrade{Verdict: NotebookFailing, Reason: "the cell failed before its check"})
+			add(s, Grade{Verdict: expect.Failing, Reason: "the cell failed before its check"})
 		default:
-			add(s, NotebookGrade{Verdict: NotebookNotStarted, Reason: "its check did not run"})
+			add(s, Grade{Verdict: expect.NotStarted, Reason: "its check did not run"})
 		}
 	}
 	return exercises
@@ -81,17 +83,17 @@ func (n *notebookTest) exercisesOf(cell int, r *notebookResult) (exercises []not
 
 // checkSolved runs all cells, and fails unless there are exercises, and each passed the last time
 // that it was graded.
-func (k *notebookKernel) checkSolved(t *testing.T) {
+func (k *kernel) checkSolved(t *testing.T) {
 	t.Helper()
 	if k.isStartedByItself() {
 		t.Skipf("%s: a cell of this notebook started its test again", k.name)
 	}
 	k.runThrough(t, k.cells[len(k.cells)-1])
 
-	var exercises []notebookExercise
+	var exercises []exercise
 	for _, c := range k.cells {
 		for _, e := range k.exercisesOf(c.number, k.results[c]) {
-			i := slices.IndexFunc(exercises, func(other notebookExercise) bool { return other.key == e.key })
+			i := slices.IndexFunc(exercises, func(other exercise) bool { return other.key == e.key })
 			if i < 0 {
 				exercises = append(exercises, e)
 			} else {
@@ -108,7 +110,7 @@ func (k *notebookKernel) checkSolved(t *testing.T) {
 	passed := 0
 	for _, e := range exercises {
 		fmt.Fprintf(&list, "\n%-11s  cell %d: %s", strings.ToLower(e.Verdict), e.cell, e.code)
-		if e.Verdict == NotebookPassed {
+		if e.Verdict == expect.Passed {
 			passed++
 		} else {
 			fmt.Fprintf(&list, "\n  %s", e.Reason)

@@ -2,22 +2,24 @@ package runner
 
 import (
 	"testing"
+
+	"logbook/internal/nbtest/expect"
 )
 
 // A check outside any main function is known by its place, so a later cell can grade it again.
 func TestTheLastVerdictOfAnExerciseCounts(t *testing.T) {
-	grades := func(number int, verdict string) *notebookCell {
+	grades := func(number int, verdict string) *cell {
 		report := `{"Verdict": "` + verdict + `", "Callers": ["../n.ipynb#cell1:7", "testing.go:1"]}`
-		return &notebookCell{number: number, commands: func(k *notebookKernel) {
-			k.shell("echo '" + report + "' >> $" + NotebookVerdictsEnv)
+		return &cell{number: number, commands: func(k *kernel) {
+			k.shell("echo '" + report + "' >> $" + VerdictsEnv)
 		}}
 	}
-	dir := makeModule(t, "n-test/a")
+	dir := makeFiles(t, "n-test/a")
 	t.Chdir(dir) // undoes the change that a run makes
 
-	k := &notebookKernel{testDir: dir + "/n-test", notebookTest: notebookTest{
+	k := &kernel{testDir: dir + "/n-test", notebook: notebook{
 		name: "n.ipynb", digest: "n", solved: true,
-		cells: []*notebookCell{grades(2, NotebookFailing), grades(3, NotebookPassed)},
+		cells: []*cell{grades(2, expect.Failing), grades(3, expect.Passed)},
 	}}
 	defer k.stop()
 	k.checkSolved(t)

@@ -3,68 +3,30 @@ package runner
 import (
 	"errors"
 	"flag"
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
+
+	"logbook/internal/nbtest/expect"
 )
-
-var notebookTestStart = regexp.MustCompile(`=== RUN +(\S+)`)
-
-// notebookVerdicts returns PASS, FAIL or SKIP for each test and subtest in a cell's output. One
-// that started and did not finish has failed.
-func notebookVerdicts(printed string) map[string]string {
-	verdicts := map[string]string{}
-	for _, match := range notebookVerdict.FindAllStringSubmatch(printed, -1) {
-		if verdicts[match[2]] != "FAIL" { // -test.count repeats a test
-			verdicts[match[2]] = match[1]
-		}
-	}
-	for _, match := range notebookTestStart.FindAllStringSubmatch(printed, -1) {
-		if verdicts[match[1]] == "" {
-			verdicts[match[1]] = "FAIL"
-		}
-	}
-	return verdicts
-}
-
-// notebookSavedVerdicts returns the outermost tests that passed and the innermost that failed,
-// which imply the verdicts of the others.
-func notebookSavedVerdicts(printed string, withSubtests bool) (passed, failed []string) {
-	verdicts := notebookVerdicts(printed)
-	for _, test := range slices.Sorted(maps.Keys(verdicts)) {
-		isParent := func(other string) bool { return notebookWithin(test, other) }
-		switch {
-		case !withSubtests && strings.Contains(test, "/"):
-		case verdicts[test] == "PASS" && !slices.ContainsFunc(passed, isParent):
-			passed = append(passed, test)
-		case verdicts[test] == "FAIL":
-			failed = append(slices.DeleteFunc(failed, isParent), test)
-		}
-	}
-	return passed, failed
-}
-
-// notebookWithin reports whether test is parent or one of its subtests.
-func notebookWithin(test, parent string) bool { return strings.HasPrefix(test+"/", parent+"/") }
 
 // checkVerdicts returns an error for the failures in a %test cell that the tag raises-exception
 // does not account for. It leaves out those that a test other than name reports.
-func (c *notebookCell) checkVerdicts(name, printed string) error {
+func (c *cell) checkVerdicts(name, printed string) error {
 	var broken []string
-	verdicts := notebookVerdicts(printed)
+	verdicts := expect.ReadVerdicts(printed)
 	for _, test := range c.passed {
-		isMissing := verdicts[test] == "" && c.selects(test) && !notebookSkipped(verdicts, test)
+		isMissing := verdicts[test] == "" && c.selects(test) && !isSkipped(verdicts, test)
 		if isMissing || verdicts[test] == "FAIL" {
 			broken = append(broken, test)
 		}
 	}
 
 	// A cell whose arguments leave out -test.v saves only its failures.
-	_, failed := notebookSavedVerdicts(printed, true)
+	_, failed := expect.SavedVerdicts(printed, true)
 	for _, test := range failed {
 		isKnown := slices.ContainsFunc(slices.Concat(c.failed, broken), func(known string) bool {
-			return notebookWithin(test, known) || notebookWithin(known, test)
+			return expect.Within(test, known) || expect.Within(known, test)
 		})
 		if c.failed != nil && !isKnown {
 			broken = append(broken, test)
@@ -87,10 +49,10 @@ func (c *notebookCell) checkVerdicts(name, printed string) error {
 	return errors.New(problem)
 }
 
-// notebookSkipped reports whether a test or one of its parents was skipped.
-func notebookSkipped(verdicts map[string]string, test string) bool {
+// isSkipped reports whether a test or one of its parents was skipped.
+func isSkipped(verdicts map[string]string, test string) bool {
 	for parent, verdict := range verdicts {
-		if verdict == "SKIP" && notebookWithin(test, parent) {
+		if verdict == "SKIP" && expect.Within(test, parent) {
 			return true
 		}
 	}
@@ -98,24 +60,24 @@ func notebookSkipped(verdicts map[string]string, test string) bool {
 }
 
 // runsFailure reports whether the flags of go test let the saved failure happen.
-func (c *notebookCell) runsFailure() bool {
+func (c *cell) runsFailure() bool {
 	return c.failed == nil || slices.ContainsFunc(c.failed, c.selects)
 }
 
 // selects reports whether -run and -skip let a test or subtest run in the cell's process.
-func (c *notebookCell) selects(test string) bool {
+func (c *cell) selects(test string) bool {
 	run := c.translate(flag.Lookup("test.run").Value.String())
 	skip := c.translate(flag.Lookup("test.skip").Value.String())
-	return notebookMatches(run, test, true) && (skip == "" || !notebookMatches(skip, test, false))
+	return matchesTest(run, test, true) && (skip == "" || !matchesTest(skip, test, false))
 }
 
-// notebookMatches matches a test as package testing does. If partly is set, the pattern may go on
+// matchesTest matches a test as package testing does. If partly is set, the pattern may go on
 // to name subtests of it.
-func notebookMatches(pattern, test string, partly bool) bool {
+func matchesTest(pattern, test string, partly bool) bool {
 	names := strings.Split(test, "/")
 	pattern = strings.ReplaceAll(pattern, " ", "_")
-	return slices.ContainsFunc(notebookSplitPattern(pattern, '|'), func(alternative string) bool {
-		for i, level := range notebookSplitPattern(alternative, '/') {
+	return slices.ContainsFunc(splitPattern(pattern, '|'), func(alternative string) bool {
+		for i, level := range splitPattern(alternative, '/') {
 			if i == len(names) {
 				return partly
 			}

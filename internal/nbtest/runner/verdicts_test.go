@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"logbook/internal/nbtest/expect"
+
 	"github.com/stretchr/testify/assert"
 )
 
@@ -32,8 +34,8 @@ func TestCheckVerdicts(t *testing.T) {
 		{"-A", "-A -B", "B"},
 		{"", "-A -B", ""},
 	} {
-		cell := &notebookCell{}
-		cell.passed, cell.failed = notebookSavedVerdicts(testReport(c.saved), true)
+		cell := &cell{}
+		cell.passed, cell.failed = expect.SavedVerdicts(testReport(c.saved), true)
 		broken := ""
 		if err := cell.checkVerdicts("TestCell1", testReport(c.now)); err != nil {
 			broken, _, _ = strings.Cut(err.Error(), " ")
@@ -43,8 +45,8 @@ func TestCheckVerdicts(t *testing.T) {
 }
 
 func TestSubtestsMayVary(t *testing.T) {
-	cell := &notebookCell{}
-	cell.passed, cell.failed = notebookSavedVerdicts(testReport("-A +A/1 -A/2 +B"), false)
+	cell := &cell{}
+	cell.passed, cell.failed = expect.SavedVerdicts(testReport("-A +A/1 -A/2 +B"), false)
 	assert.NoError(t, cell.checkVerdicts("TestCell1", testReport("-A -A/1 -A/3 +B")))
 	assert.Error(t, cell.checkVerdicts("TestCell1", testReport("-A -B")))
 }

@@ -9,7 +9,7 @@ import (
 	"regexp"
 	"strings"
 
-	"logbook/internal/nbtest/runner"
+	"logbook/internal/nbtest/expect"
 )
 
 // Progress sums up the verdicts of a notebook's exercises.
@@ -34,7 +34,7 @@ func Read(path string) (Progress, error) {
 		return NotStarted, nil
 	}
 
-	var book struct{ Cells []runner.NotebookFileCell }
+	var book struct{ Cells []expect.Cell }
 	if err := json.Unmarshal(data, &book); err != nil {
 		return "", fmt.Errorf("%s is not a valid notebook: %w", path, err)
 	}
@@ -74,11 +74,11 @@ var (
 )
 
 // gradingPattern matches a call of lab.Exercise, lab.Grade, or a reader's function that calls one.
-func gradingPattern(cells []runner.NotebookFileCell) *regexp.Regexp {
+func gradingPattern(cells []expect.Cell) *regexp.Regexp {
 	var pattern strings.Builder
 	pattern.WriteString(gradeCall.String())
 	for _, c := range cells {
-		for _, match := range function.FindAllStringSubmatch(runner.NotebookCode(c.Text()), -1) {
+		for _, match := range function.FindAllStringSubmatch(expect.Code(c.Text()), -1) {
 			if match[1] != "main" && gradeCall.MatchString(match[0]) {
 				pattern.WriteString(`|\b` + match[1] + `\(`)
 			}
@@ -89,13 +89,13 @@ func gradingPattern(cells []runner.NotebookFileCell) *regexp.Regexp {
 
 // cellVerdict returns Passed, Failing or "". A cell that ran before release 1.6 has its verdict
 // only as text, which counts if grades matches the cell's code.
-func cellVerdict(c runner.NotebookFileCell, grades *regexp.Regexp) Progress {
+func cellVerdict(c expect.Cell, grades *regexp.Regexp) Progress {
 	switch verdict := c.Verdict(); {
-	case verdict == runner.NotebookPassed:
+	case verdict == expect.Passed:
 		return Passed
-	case verdict == runner.NotebookFailing:
+	case verdict == expect.Failing:
 		return Failing
-	case verdict == "" && grades.MatchString(runner.NotebookCode(c.Text())):
+	case verdict == "" && grades.MatchString(expect.Code(c.Text())):
 		return printedVerdict(c)
 	}
 	return ""
@@ -103,7 +103,7 @@ func cellVerdict(c runner.NotebookFileCell, grades *regexp.Regexp) Progress {
 
 // printedVerdict returns Passed, Failing or "". A verdict may follow the answer's own output on the
 // same line.
-func printedVerdict(c runner.NotebookFileCell) (state Progress) {
+func printedVerdict(c expect.Cell) (state Progress) {
 	var stdout strings.Builder
 	for _, o := range c.Outputs {
 		if o.Name != "stderr" {

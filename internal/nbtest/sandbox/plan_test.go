@@ -1,4 +1,4 @@
-package runner
+package sandbox
 
 import (
 	"os"
@@ -11,11 +11,11 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var testLimits = notebookLimits{
-	named:    64 * notebookMinSize,
-	partial:  64 * notebookMinSize,
-	possible: 48 * notebookMinSize,
-	others:   16 * notebookMinSize,
+var testLimits = copyLimits{
+	named:    64 * minSize,
+	partial:  64 * minSize,
+	possible: 48 * minSize,
+	others:   16 * minSize,
 }
 
 // makeModule returns the directory of a notebook, one below its module's, with some sparse files
@@ -37,9 +37,9 @@ func makeModule(t *testing.T, files string) string {
 	return dir
 }
 
-func makePlan(t *testing.T, dir, named, copies string) *notebookPlan {
-	paths := NotebookPaths{Named: strings.Fields(named), Copies: strings.Fields(copies)}
-	p, err := newNotebookPlan(dir, paths, testLimits)
+func makePlan(t *testing.T, dir, named, copies string) *plan {
+	paths := Paths{Named: strings.Fields(named), Copies: strings.Fields(copies)}
+	p, err := newPlan(dir, paths, testLimits)
 	require.NoError(t, err)
 	return p
 }
@@ -117,17 +117,17 @@ func TestDirectoriesAreCopiedOrLinkedWhole(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			all := c.copied + " " + c.linked
 			dir := makeModule(t, c.links+" "+all)
-			f, err := newNotebookFiles(t.TempDir(), makePlan(t, dir, c.named, c.copies))
+			f, err := newFiles(t.TempDir(), makePlan(t, dir, c.named, c.copies))
 			require.NoError(t, err)
 			reachesOriginal := func(file string) bool {
-				require.NoError(t, os.WriteFile(f.root+f.dir+"/"+file, []byte(file), 0o644))
+				require.NoError(t, os.WriteFile(f.Root+f.Dir+"/"+file, []byte(file), 0o644))
 				data, _ := os.ReadFile(filepath.Join(dir, file))
 				return string(data) == file
 			}
 
 			for file := range strings.FieldsSeq(all) {
 				isLinked := slices.Contains(strings.Fields(c.linked), file)
-				require.FileExists(t, f.root+f.dir+"/"+file)
+				require.FileExists(t, f.Root+f.Dir+"/"+file)
 				assert.Equal(t, isLinked, reachesOriginal(file), file)
 
 				if strings.Trim(filepath.Dir(file), "./") == "" {
@@ -163,9 +163,9 @@ func TestPlanRefusesWhatIsTooLarge(t *testing.T) {
 		"link past a rule": {files: "d/big d/o/a l>d", named: "l/o", copies: "d/o", want: "d, l"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			paths := NotebookPaths{Named: strings.Fields(c.named), Copies: strings.Fields(c.copies)}
-			_, err := newNotebookPlan(makeModule(t, c.files), paths, testLimits)
-			require.ErrorIs(t, err, errNotebookTooLarge)
+			paths := Paths{Named: strings.Fields(c.named), Copies: strings.Fields(c.copies)}
+			_, err := newPlan(makeModule(t, c.files), paths, testLimits)
+			require.ErrorIs(t, err, errTooLarge)
 			assert.Regexp(t, "with "+c.want+"(, k.logbook)?, they exceed", err.Error())
 		})
 	}
@@ -177,20 +177,20 @@ func TestFileNotes(t *testing.T) {
 		require.NoError(t, os.Truncate(dir+name, 3<<30))
 	}
 
-	for want, paths := range map[string]NotebookPaths{
+	for want, paths := range map[string]Paths{
 		`copies 3.0 GiB`: {Named: []string{"a"}},
 		`copies 3.0 GiB, mostly d; .*test: in place$`: {Named: []string{"a", "d/new"}},
 		`copies 3.0 GiB, mostly d`:                    {Copies: []string{"d", "d/e"}},
 		`runs in place`:                               {InPlace: true},
 	} {
-		notes, err := NotebookFileNotes(dir, paths)
+		notes, err := Notes(dir, paths)
 		require.NoError(t, err)
 		require.Len(t, notes, 1)
 		assert.Regexp(t, want, notes[0])
 	}
 
 	require.NoError(t, os.Truncate(dir+"/d/e/a", 11<<30))
-	notes, err := NotebookFileNotes(dir, NotebookPaths{Copies: []string{"a"}})
+	notes, err := Notes(dir, Paths{Copies: []string{"a"}})
 	require.NoError(t, err)
 	require.Len(t, notes, 1)
 	assert.Regexp(t, `^too large to copy.* original: d; `, notes[0])

@@ -1,4 +1,4 @@
-package runner
+package expect
 
 import (
 	"encoding/json"
@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func savedCell(t *testing.T, source, stdout string) (c NotebookFileCell) {
+func savedCell(t *testing.T, source, stdout string) (c Cell) {
 	const layout = `{"cell_type": "code", "source": %q, "outputs": [{"name": "stdout", "text": %q}]}`
 	require.NoError(t, json.Unmarshal(fmt.Appendf(nil, layout, source, stdout), &c))
 	return c
@@ -53,7 +53,7 @@ func TestOnlyRulesAndCommandsStopComparison(t *testing.T) {
 func TestDigestLeavesOutWhatIsIgnored(t *testing.T) {
 	digest := func(stdout string) string {
 		c := savedCell(t, "// test: ignore order\n// test: ignore pattern \\d+ms", stdout)
-		return NotebookDigest(&NotebookFile{Cells: []NotebookFileCell{c}})
+		return Digest(&Notebook{Cells: []Cell{c}})
 	}
 	assert.Equal(t, digest("a 1ms\nb\n"), digest("b\na 22ms\n"))
 	assert.NotEqual(t, digest("a 1ms\nb\n"), digest("a 1ms\n"))
@@ -66,7 +66,7 @@ func TestWorkspaceNotesAreNotExpected(t *testing.T) {
 	digest := func(source, stream, text string) string {
 		c := savedCell(t, source+"\n%%\nprint()", text)
 		c.Outputs[0].Name = stream
-		return NotebookDigest(&NotebookFile{Cells: []NotebookFileCell{c}})
+		return Digest(&Notebook{Cells: []Cell{c}})
 	}
 
 	for source, stream := range map[string]string{
@@ -88,7 +88,7 @@ func TestWarningAndProgressAreNotRichOutput(t *testing.T) {
 		warning: nil, "": nil, `<div id="progress_1f"></div>`: nil,
 		"<b>has run before</b>": {"text/html"},
 	} {
-		var c NotebookFileCell
+		var c Cell
 		require.NoError(t, json.Unmarshal(fmt.Appendf(nil, `{"outputs": [{"data": {"text/html": [%q]}}]}`, html), &c))
 		assert.Equal(t, want, c.Expected().RichOnly, html)
 	}

@@ -1,4 +1,4 @@
-package runner
+package expect
 
 import (
 	"slices"
@@ -9,19 +9,19 @@ import (
 // each piece. So a saved progress line holds earlier states, and nothing marks where the cursor
 // went back.
 
-// NotebookPieces is a saved line that other output interrupted.
-type NotebookPieces struct {
+// Pieces is a saved line that other output interrupted.
+type Pieces struct {
 	Line  string
 	Parts []string // only the last can be empty
 }
 
 // pieces returns the interrupted lines of a stream, except those that still have their \r or \b.
-func (c NotebookFileCell) pieces(stream string) (lines []NotebookPieces) {
+func (c Cell) pieces(stream string) (lines []Pieces) {
 	parts := []string{""}
 	endLine := func() {
 		line := strings.Join(parts, "")
 		if len(parts) > 1 && !strings.ContainsAny(line, "\r\b") {
-			lines = append(lines, NotebookPieces{Line: line, Parts: slices.Clone(parts)})
+			lines = append(lines, Pieces{Line: line, Parts: slices.Clone(parts)})
 		}
 		parts = append(parts[:0], "")
 	}
@@ -45,18 +45,18 @@ func (c NotebookFileCell) pieces(stream string) (lines []NotebookPieces) {
 	return lines
 }
 
-// notebookRedraws returns the final state of each redrawn line of a stream.
-func notebookRedraws(stream string) (lines []string) {
+// redrawnLines returns the final state of each redrawn line of a stream.
+func redrawnLines(stream string) (lines []string) {
 	for raw := range strings.SplitSeq(stream, "\n") {
 		if strings.ContainsAny(strings.Trim(raw, "\r"), "\r\b") {
-			lines = append(lines, notebookRender(raw))
+			lines = append(lines, render(raw))
 		}
 	}
 	return lines
 }
 
 // endsAs reports whether the last pieces of a saved line are the whole of a final state.
-func (p NotebookPieces) endsAs(state string) bool {
+func (p Pieces) endsAs(state string) bool {
 	isDigit := func(b byte) bool { return '0' <= b && b <= '9' }
 
 	tail := ""
@@ -65,19 +65,19 @@ func (p NotebookPieces) endsAs(state string) bool {
 			return false // or the counts 1 and 2 would pass for 12
 		}
 		tail = part + tail
-		if tail != "" && notebookSameLine(strings.TrimRight(tail, " "), strings.TrimRight(state, " ")) {
+		if tail != "" && sameLine(strings.TrimRight(tail, " "), strings.TrimRight(state, " ")) {
 			return true
 		}
 	}
 	return false
 }
 
-// A notebookMatcher reports whether a line that a cell printed agrees with a stored one.
-type notebookMatcher func(stored, line string) bool
+// A matcher reports whether a line that a cell printed agrees with a stored one.
+type matcher func(stored, line string) bool
 
 // lineMatcher returns the matcher for the lines of the stored output o and those of got.
-func (o NotebookOutput) lineMatcher(got NotebookOutput) notebookMatcher {
-	interrupted := map[string][]NotebookPieces{}
+func (o Output) lineMatcher(got Output) matcher {
+	interrupted := map[string][]Pieces{}
 	for _, p := range o.Pieces {
 		interrupted[p.Line] = append(interrupted[p.Line], p)
 	}
@@ -89,24 +89,24 @@ func (o NotebookOutput) lineMatcher(got NotebookOutput) notebookMatcher {
 	return func(stored, line string) bool {
 		switch {
 		case !isRedrawn[line]:
-			return notebookSameLine(stored, line)
+			return sameLine(stored, line)
 		case interrupted[stored] == nil: // spaces may have erased an earlier state
-			return notebookSameLine(strings.TrimRight(stored, " "), strings.TrimRight(line, " "))
+			return sameLine(strings.TrimRight(stored, " "), strings.TrimRight(line, " "))
 		}
 
-		return slices.ContainsFunc(interrupted[stored], func(p NotebookPieces) bool {
+		return slices.ContainsFunc(interrupted[stored], func(p Pieces) bool {
 			patternSpansPieces := strings.Join(p.Parts, "") != stored
-			return p.endsAs(line) || (patternSpansPieces && notebookSameLine(stored, line))
+			return p.endsAs(line) || (patternSpansPieces && sameLine(stored, line))
 		})
 	}
 }
 
-// notebookLiftDisplays moves each display that was printed within a line to the start of that line,
+// liftDisplays moves each display that was printed within a line to the start of that line,
 // since in a notebook it does not end the line.
-func notebookLiftDisplays(stdout string, displays []string) string {
+func liftDisplays(stdout string, displays []string) string {
 	var done strings.Builder
 	for _, text := range displays {
-		at := notebookDisplayIndex(stdout, text)
+		at := displayIndex(stdout, text)
 		if at < 0 {
 			continue
 		}

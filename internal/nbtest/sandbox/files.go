@@ -1,4 +1,6 @@
-package runner
+// Package sandbox makes the copy of the user's files in which a notebook's test runs. It protects
+// against accidents, not against hostile code. Generated tests include it, as package runner says.
+package sandbox
 
 import (
 	"errors"
@@ -13,51 +15,55 @@ import (
 	"time"
 )
 
-// notebookFiles is the view of the file system in which the cells run. The file /a/b appears as
+// Files is the view of the file system in which the cells run. The file /a/b appears as
 // root/a/b, so every relative path works. What the plan does not copy is reached through a symbolic
 // link, since there is no portable copy-on-write.
-type notebookFiles struct {
-	*notebookPlan
-	root    string                 // empty if the cells run in place
+type Files struct {
+	*plan
+	Root    string                 // empty if the cells run in place
 	initial map[string]fs.FileInfo // of each regular file's copy, by the name of the original
 	linked  map[string]fs.FileInfo // the files that are too large to copy, or in a directory that is
 }
 
-// notebookPrepare makes the files for a run of the notebook in dir. If it fails, it leaves no root.
-func notebookPrepare(
-	root, dir string, paths NotebookPaths, limits notebookLimits,
-) (f *notebookFiles, err error) {
+// Prepare makes the files for a run of the notebook in dir. If it fails, it leaves no root.
+func Prepare(root, dir string, paths Paths) (*Files, error) {
+	return prepareWithin(root, dir, paths, defaultLimits)
+}
+
+func prepareWithin(
+	root, dir string, paths Paths, limits copyLimits,
+) (f *Files, err error) {
 	// Where "test: copy" selects a part of a directory, a large rest is linked if it does not fit.
-	for _, limit := range []int64{limits.partial, notebookLargeCopy} {
+	for _, limit := range []int64{limits.partial, largeCopy} {
 		limits.partial = limit
-		p, planErr := newNotebookPlan(dir, paths, limits)
+		p, planErr := newPlan(dir, paths, limits)
 		if planErr != nil {
 			return nil, planErr
 		}
 		if paths.InPlace {
-			return &notebookFiles{notebookPlan: p}, nil
+			return &Files{plan: p}, nil
 		}
 
-		f, err = newNotebookFiles(root, p)
-		if !p.hasParts || !notebookIsFull(err) {
+		f, err = newFiles(root, p)
+		if !p.hasParts || !isFull(err) {
 			break
 		}
 	}
 	return f, err
 }
 
-func newNotebookFiles(root string, p *notebookPlan) (*notebookFiles, error) {
-	f := &notebookFiles{notebookPlan: p, root: root, initial: map[string]fs.FileInfo{}}
+func newFiles(root string, p *plan) (*Files, error) {
+	f := &Files{plan: p, Root: root, initial: map[string]fs.FileInfo{}}
 	if err := f.create(); err != nil {
 		if err := os.RemoveAll(root); err != nil {
 			return nil, fmt.Errorf("removing an incomplete copy: %w", err)
 		}
 		return nil, fmt.Errorf("cannot copy %s, to %s: %w; set TMPDIR to another disk, or %s",
-			p.describeCopy(), os.TempDir(), err, notebookWaysOut)
+			p.describeCopy(), os.TempDir(), err, waysOut)
 	}
 
 	f.linked = map[string]fs.FileInfo{}
-	for _, top := range p.links() {
+	for _, top := range p.Links() {
 		top, _ = filepath.EvalSymlinks(top)
 		_ = filepath.Walk(top, func(name string, info fs.FileInfo, _ error) error {
 			if info != nil && !info.IsDir() {
@@ -69,9 +75,9 @@ func newNotebookFiles(root string, p *notebookPlan) (*notebookFiles, error) {
 	return f, nil
 }
 
-func (f *notebookFiles) create() error {
+func (f *Files) create() error {
 	// Filling the disk, even briefly, would fail the writes of other programs.
-	if f.isLarge && f.totalBytes() > notebookFreeSpace(filepath.Dir(f.root)) {
+	if f.isLarge && f.totalBytes() > freeSpace(filepath.Dir(f.Root)) {
 		return syscall.ENOSPC
 	}
 
@@ -81,14 +87,14 @@ func (f *notebookFiles) create() error {
 	// directory since the plan was made is left out.
 	parents := map[string]bool{}
 	for _, name := range append([]string{f.base}, names...) {
-		for _, dir := range notebookAncestors(name) {
+		for _, dir := range ancestors(name) {
 			if !f.isCopied(dir) {
 				parents[dir] = true
 			}
 		}
 	}
 	for dir := range parents {
-		if err := os.MkdirAll(f.root+dir, 0o755); err != nil {
+		if err := os.MkdirAll(f.Root+dir, 0o755); err != nil {
 			return err
 		}
 	}
@@ -117,7 +123,7 @@ func (f *notebookFiles) create() error {
 
 // copy copies one file of the plan. If it is unreadable or gone, so is the copy, which fails only a
 // cell that uses it.
-func (f *notebookFiles) copy(name string) error {
+func (f *Files) copy(name string) error {
 	mode := f.copied[name]
 	if !mode.IsDir() && !mode.IsRegular() {
 		return f.link(name)
@@ -130,43 +136,43 @@ func (f *notebookFiles) copy(name string) error {
 	isDenied := errors.Is(err, fs.ErrPermission)
 	switch {
 	case mode.IsDir() && isDenied:
-		return os.Mkdir(f.root+name, 0)
+		return os.Mkdir(f.Root+name, 0)
 	case mode.IsDir():
-		return os.Mkdir(f.root+name, 0o755)
+		return os.Mkdir(f.Root+name, 0o755)
 	case isDenied:
-		return os.WriteFile(f.root+name, nil, 0)
+		return os.WriteFile(f.Root+name, nil, 0)
 	case err != nil:
 		return nil
 	}
 
-	if err := notebookCopy(f.root+name, source); err != nil {
+	if err := CopyFile(f.Root+name, source); err != nil {
 		return err
 	}
-	if info, err := os.Stat(f.root + name); err == nil {
+	if info, err := os.Stat(f.Root + name); err == nil {
 		f.initial[name] = info
 	}
 	return nil
 }
 
 // link links to an original. If that is a symbolic link to a copied file, it links to the copy.
-func (f *notebookFiles) link(name string) error {
+func (f *Files) link(name string) error {
 	target, err := os.Readlink(name)
 	if err != nil {
-		return os.Symlink(name, f.root+name)
+		return os.Symlink(name, f.Root+name)
 	}
 
 	if resolved, err := filepath.EvalSymlinks(name); err == nil {
 		target = resolved
 		if f.isCopied(resolved) || f.isAbove(resolved) {
-			target = f.root + resolved
+			target = f.Root + resolved
 		}
 	}
-	return os.Symlink(target, f.root+name)
+	return os.Symlink(target, f.Root+name)
 }
 
-// notebookCopy copies a regular file with its permissions and modification time. It replaces no
+// CopyFile copies a regular file with its permissions and modification time. It replaces no
 // file, and does not follow one that grows.
-func notebookCopy(to string, source *os.File) error {
+func CopyFile(to string, source *os.File) error {
 	info, err := source.Stat()
 	if err != nil || !info.Mode().IsRegular() {
 		return err
@@ -180,19 +186,19 @@ func notebookCopy(to string, source *os.File) error {
 	return errors.Join(err, target.Close(), os.Chtimes(to, time.Time{}, info.ModTime()))
 }
 
-// advice names the files that may make a run differ from the kernel's, or returns "". The remedy
+// Advice names the files that may make a run differ from the kernel's, or returns "". The remedy
 // must not say to delete them, since even a file that the cells changed may be the user's data.
-func (f *notebookFiles) advice(patterns []string, remedy string) (text string) {
+func (f *Files) Advice(patterns []string, remedy string) (text string) {
 	var changed, created []string
 	for name, before := range f.initial {
-		now, err := os.Stat(f.root + name)
+		now, err := os.Stat(f.Root + name)
 		if err != nil || now.Size() != before.Size() || !now.ModTime().Equal(before.ModTime()) {
 			changed = append(changed, name)
 		}
 	}
 	for _, pattern := range patterns {
-		if notebookGlob(f.dir, pattern) == nil && notebookGlob(f.root+f.dir, pattern) != nil {
-			created = append(created, filepath.Join(f.dir, pattern))
+		if Glob(f.Dir, pattern) == nil && Glob(f.Root+f.Dir, pattern) != nil {
+			created = append(created, filepath.Join(f.Dir, pattern))
 		}
 	}
 
@@ -203,10 +209,11 @@ func (f *notebookFiles) advice(patterns []string, remedy string) (text string) {
 		text = "The saved output may depend on what an earlier run in the kernel left in: " +
 			f.list(created) + "\n" + remedy
 	}
-	return text + f.linkAdvice()
+	return text + f.LinkAdvice()
 }
 
-func (f *notebookFiles) linkAdvice() string {
+// LinkAdvice names the files that are linked and not copied, or returns "".
+func (f *Files) LinkAdvice() string {
 	if links := f.describeLinks(); links != "" {
 		return "Some files are " + links + "\n"
 	}

@@ -1,4 +1,4 @@
-package runner
+package expect
 
 import (
 	"encoding/json"
@@ -11,7 +11,7 @@ import (
 
 // IsRepeatedBy reports whether a new run of the cell has its saved outcome, apart from what the
 // cell's rules and every test ignore. The run began at start, with its scratch directories in lab.
-func (c NotebookFileCell) IsRepeatedBy(again NotebookFileCell, start time.Time, lab string) bool {
+func (c Cell) IsRepeatedBy(again Cell, start time.Time, lab string) bool {
 	want := c.Expected()
 	got := again.Expected()
 	switch {
@@ -25,38 +25,38 @@ func (c NotebookFileCell) IsRepeatedBy(again NotebookFileCell, start time.Time, 
 		return false
 	}
 
-	printed := again.Stored().NotebookOutput
-	rules := &notebookCell{ignore: want.Patterns, anyOrder: want.AnyOrder, mustFail: want.Failed}
+	printed := again.Stored().Output
+	rules := Comparison{Ignore: want.Patterns, AnyOrder: want.AnyOrder, MustFail: want.Failed}
 	got.redrawn = rules.comparable(printed).mask(want.Patterns).redrawn
 
-	streams := want.NotebookOutput
+	streams := want.Output
 	streams.Displays = nil
-	matches := func(o NotebookOutput) bool {
+	matches := func(o Output) bool {
 		return slices.Equal(want.Displays, o.Displays) && streams.difference(o, want.AnyOrder) == ""
 	}
-	if !matches(got.NotebookOutput) && !matches(got.withLabOf(want.NotebookOutput, lab)) {
+	if !matches(got.Output) && !matches(got.withLabOf(want.Output, lab)) {
 		return false
 	}
-	return rules.changedDate(c.Stored().NotebookOutput, printed, start) == ""
+	return rules.ChangedDate(c.Stored().Output, printed, start) == ""
 }
 
-var notebookTestResult = regexp.MustCompile(`(?m)^--- \w+: \S+|^Benchmark\w*`)
+var testResult = regexp.MustCompile(`(?m)^--- \w+: \S+|^Benchmark\w*`)
 
 // testResults returns the tests and benchmarks that a cell has run, without their times.
-func (c NotebookFileCell) testResults() []string {
-	return slices.Sorted(slices.Values(notebookTestResult.FindAllString(c.Stored().Stdout, -1)))
+func (c Cell) testResults() []string {
+	return slices.Sorted(slices.Values(testResult.FindAllString(c.Stored().Stdout, -1)))
 }
 
 // richData returns the outputs that have no text version, however their lines are stored.
-func (c NotebookFileCell) richData() (list []string) {
+func (c Cell) richData() (list []string) {
 	for _, o := range c.Outputs {
-		if o.Data == nil || o.Data["text/plain"] != nil || o.Metadata[NotebookVerdictKey] != nil {
+		if o.Data == nil || o.Data["text/plain"] != nil || o.Metadata[VerdictKey] != nil {
 			continue
 		}
 
 		data := map[string]any{}
 		for kind, raw := range o.Data {
-			var text NotebookString
+			var text String
 			data[kind] = raw
 			if json.Unmarshal(raw, &text) == nil {
 				data[kind] = text

@@ -1,4 +1,4 @@
-package runner
+package expect
 
 import (
 	"strings"
@@ -25,8 +25,8 @@ func TestSuggest(t *testing.T) {
 		{"1s\n2s", "1s", 0},
 		{"a\nb\nb", "b\na\na", 0},
 	} {
-		got := NotebookOutput{Stdout: c.got}
-		rules, _ := NotebookOutput{Stdout: c.stored}.suggest(got, false)
+		got := Output{Stdout: c.got}
+		rules, _ := Output{Stdout: c.stored}.Suggest(got, false)
 		assert.Len(t, rules, c.rules, c.stored)
 
 		saved := savedCell(t, "// test: "+strings.Join(rules, "\n// test: "), c.stored).Expected()
@@ -52,13 +52,13 @@ func TestSuggestedRulesKeepCheckingResults(t *testing.T) {
 			return strings.NewReplacer("@", varying, "#", result).Replace(text)
 		}
 		stored := fill("1.5ms", "602ms")
-		got := NotebookOutput{Stdout: fill("980µs", "602ms")}
-		rules, _ := NotebookOutput{Stdout: stored}.suggest(got, false)
+		got := Output{Stdout: fill("980µs", "602ms")}
+		rules, _ := Output{Stdout: stored}.Suggest(got, false)
 		assert.Len(t, rules, lines, text)
 
 		saved := savedCell(t, "// test: "+strings.Join(rules, "\n// test: "), stored).Expected()
 		passes := func(stdout string) bool {
-			return saved.difference(NotebookOutput{Stdout: stdout}.mask(saved.Patterns), false) == ""
+			return saved.difference(Output{Stdout: stdout}.mask(saved.Patterns), false) == ""
 		}
 		later := fill("2s", "602ms")
 		assert.True(t, passes(strings.ReplaceAll(later, "=0s", "=1ms")), "%s with %q", text, rules)
@@ -79,8 +79,8 @@ func TestSuggestNamesWhatItStopsChecking(t *testing.T) {
 		{"9s, 1ms, 9s, 8s", "9s, 1ms, 2s, 8s", []string{"9s", "1ms", "8s"}},
 		{"run 1 took 3ms\nrun 2 took 4ms", "run 1 took 3ms\nrun 2 took 5ms", []string{"3ms"}},
 	} {
-		got := NotebookOutput{Stdout: c.got}
-		rules, unchecked := NotebookOutput{Stdout: c.stored}.suggest(got, false)
+		got := Output{Stdout: c.got}
+		rules, unchecked := Output{Stdout: c.stored}.Suggest(got, false)
 		assert.Len(t, rules, 1, c.stored)
 		assert.Equal(t, c.unchecked, unchecked, c.stored)
 	}

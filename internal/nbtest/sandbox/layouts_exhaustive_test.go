@@ -1,6 +1,6 @@
 //go:build exhaustive
 
-package runner
+package sandbox
 
 import (
 	"maps"

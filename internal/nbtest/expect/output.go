@@ -1,4 +1,4 @@
-package runner
+package expect
 
 import (
 	"cmp"
@@ -9,20 +9,20 @@ import (
 	"unicode/utf8"
 )
 
-// A NotebookOutput is the text that a cell printed.
-type NotebookOutput struct {
+// A Output is the text that a cell printed.
+type Output struct {
 	Stdout, Stderr string
 	Displays       []string // the text versions of rich output
 
-	Pieces  []NotebookPieces // of a saved output
-	redrawn []string         // the final states of the redrawn lines in a test's output
+	Pieces  []Pieces // of a saved output
+	redrawn []string // the final states of the redrawn lines in a test's output
 }
 
-// NotebookText returns output as Jupyter shows it, without trailing newlines.
-func NotebookText(output string) string { return strings.TrimRight(notebookRender(output), "\n") }
+// Text returns output as Jupyter shows it, without trailing newlines.
+func Text(output string) string { return strings.TrimRight(render(output), "\n") }
 
-// notebookRender applies carriage returns and backspaces.
-func notebookRender(output string) string {
+// render applies carriage returns and backspaces.
+func render(output string) string {
 	if !strings.ContainsAny(output, "\r\b") && utf8.ValidString(output) {
 		return output
 	}
@@ -51,20 +51,20 @@ func notebookRender(output string) string {
 }
 
 var (
-	notebookLogTime = regexp.MustCompile(`\d{4}/\d\d/\d\d \d\d:\d\d:\d\d(\.\d+)? `)
-	notebookLogFile = regexp.MustCompile(`(/\S*)?\bmain\.go:\d+: `)
-	notebookPanic   = regexp.MustCompile(`(?m)^(panic|fatal error): .*`)
-	// notebookGoMessage matches what depends on the module cache or the flags of go test.
-	notebookGoMessage = regexp.MustCompile(`(?m)^go: downloading .*\n|` +
+	logTime   = regexp.MustCompile(`\d{4}/\d\d/\d\d \d\d:\d\d:\d\d(\.\d+)? `)
+	logFile   = regexp.MustCompile(`(/\S*)?\bmain\.go:\d+: `)
+	panicLine = regexp.MustCompile(`(?m)^(panic|fatal error): .*`)
+	// goMessage matches what depends on the module cache or the flags of go test.
+	goMessage = regexp.MustCompile(`(?m)^go: downloading .*\n|` +
 		`warning: GOCOVERDIR not set.*\n|program not built with -cover\n`)
-	// notebookWorkspaceNote matches the notes of notebooks/kernel/workspace.py. They are about the
+	// workspaceNote matches the notes of notebooks/kernel/workspace.py. They are about the
 	// kernel's workspace, which a test does not use.
-	notebookWorkspaceNote = regexp.MustCompile(
+	workspaceNote = regexp.MustCompile(
 		`note: cells use .*; to override the workspace, run: !\*go work edit .*\n|` +
 			`note: cells run without .*; correct that, and restart the kernel\n`)
 )
 
-func (o NotebookOutput) apply(change func(string) string) NotebookOutput {
+func (o Output) apply(change func(string) string) Output {
 	each := func(texts []string) (changed []string) {
 		for _, text := range texts {
 			changed = append(changed, change(text))
@@ -72,34 +72,34 @@ func (o NotebookOutput) apply(change func(string) string) NotebookOutput {
 		return changed
 	}
 
-	changed := NotebookOutput{Stdout: change(o.Stdout), Stderr: change(o.Stderr)}
+	changed := Output{Stdout: change(o.Stdout), Stderr: change(o.Stderr)}
 	changed.Displays = each(o.Displays)
 	changed.redrawn = each(o.redrawn)
 	for _, p := range o.Pieces {
-		changed.Pieces = append(changed.Pieces, NotebookPieces{change(p.Line), each(p.Parts)})
+		changed.Pieces = append(changed.Pieces, Pieces{change(p.Line), each(p.Parts)})
 	}
 	return changed
 }
 
 // normalize masks the prefixes of package log, and removes the kernel's note on module versions. Of
 // the standard error of a cell that failed, it keeps only the message of the panic.
-func (o NotebookOutput) normalize(failed bool) NotebookOutput {
-	o.Stderr = notebookReplace(notebookGoMessage, o.Stderr, "")
+func (o Output) normalize(failed bool) Output {
+	o.Stderr = replaceAll(goMessage, o.Stderr, "")
 	if failed {
-		o.Stderr = notebookPanic.FindString(o.Stderr)
+		o.Stderr = panicLine.FindString(o.Stderr)
 	}
 	return o.apply(func(text string) string {
-		text = notebookRender(notebookReplace(notebookWorkspaceNote, text, ""))
-		text = notebookReplace(notebookLogTime, text, "YYYY/MM/DD hh:mm:ss ")
+		text = render(replaceAll(workspaceNote, text, ""))
+		text = replaceAll(logTime, text, "YYYY/MM/DD hh:mm:ss ")
 		if !strings.Contains(text, "main.go:") { // the pattern is slow
 			return text
 		}
-		return notebookLogFile.ReplaceAllString(text, "FILE:LINE: ")
+		return logFile.ReplaceAllString(text, "FILE:LINE: ")
 	})
 }
 
-// notebookReplace is ReplaceAllString, but does not copy a text without a match.
-func notebookReplace(re *regexp.Regexp, text, replacement string) string {
+// replaceAll is ReplaceAllString, but does not copy a text without a match.
+func replaceAll(re *regexp.Regexp, text, replacement string) string {
 	if !re.MatchString(text) {
 		return text
 	}
@@ -107,7 +107,7 @@ func notebookReplace(re *regexp.Regexp, text, replacement string) string {
 }
 
 // mask replaces the matches of valid patterns. It works by line, so that it hides no missing line.
-func (o NotebookOutput) mask(patterns []string) NotebookOutput {
+func (o Output) mask(patterns []string) Output {
 	placeholder := func(match string) string {
 		if match == "" {
 			return ""
@@ -127,20 +127,20 @@ func (o NotebookOutput) mask(patterns []string) NotebookOutput {
 	return o
 }
 
-// notebookPathElement matches an element of an absolute path in text. It may contain spaces, but
+// pathElement matches an element of an absolute path in text. It may contain spaces, but
 // does not end as the text before another path would.
-const notebookPathElement = `(?:/[^/\n\t:"]*[^/\s:"'=,(\[{<])`
+const pathElement = `(?:/[^/\n\t:"]*[^/\s:"'=,(\[{<])`
 
-var notebookDefaultLab = regexp.MustCompile(
-	`(` + notebookPathElement + `*/(?:\.build|logbook)/lab)/`)
+var defaultLab = regexp.MustCompile(
+	`(` + pathElement + `*/(?:\.build|logbook)/lab)/`)
 
 // withLabOf replaces lab, the parent of the test's scratch directories, with the one in the stored
 // output. If LOGBOOK_LAB was set in the kernel, that is the path before the same name.
-func (o NotebookOutput) withLabOf(stored NotebookOutput, lab string) NotebookOutput {
+func (o Output) withLabOf(stored Output, lab string) Output {
 	name := regexp.MustCompile(regexp.QuoteMeta(lab) + `(/[\w-]+)`).FindStringSubmatch(o.all())
-	match := notebookDefaultLab.FindStringSubmatch(stored.all())
+	match := defaultLab.FindStringSubmatch(stored.all())
 	if match == nil && name != nil {
-		beforeName := regexp.MustCompile(`(` + notebookPathElement + `+?)` + name[1] + `([^\w-]|$)`)
+		beforeName := regexp.MustCompile(`(` + pathElement + `+?)` + name[1] + `([^\w-]|$)`)
 		match = beforeName.FindStringSubmatch(stored.all())
 	}
 	if match == nil {
@@ -149,12 +149,12 @@ func (o NotebookOutput) withLabOf(stored NotebookOutput, lab string) NotebookOut
 	return o.apply(func(text string) string { return strings.ReplaceAll(text, lab, match[1]) })
 }
 
-func (o NotebookOutput) all() string {
+func (o Output) all() string {
 	return strings.Join(append([]string{o.Stdout, o.Stderr}, o.Displays...), "\n")
 }
 
 // difference describes the first difference of got from the stored output o, or returns "".
-func (o NotebookOutput) difference(got NotebookOutput, anyOrder bool) string {
+func (o Output) difference(got Output, anyOrder bool) string {
 	// Outside a notebook, displays are printed. Their place among the other lines is not known,
 	// because the kernel receives them through another pipe.
 	if anyOrder {
@@ -163,10 +163,10 @@ func (o NotebookOutput) difference(got NotebookOutput, anyOrder bool) string {
 	}
 	before := ""
 	for _, text := range o.Displays {
-		at := notebookDisplayIndex(got.Stdout, text)
+		at := displayIndex(got.Stdout, text)
 		if at < 0 {
-			closest := notebookClosest(got.Stdout, text)
-			return cmp.Or(notebookDiff("a picture or table", text, closest, false, notebookSameLine),
+			closest := closestLines(got.Stdout, text)
+			return cmp.Or(diffLines("a picture or table", text, closest, false, sameLine),
 				"the cell no longer displays:\n"+text)
 		}
 		before += got.Stdout[:at]
@@ -175,12 +175,12 @@ func (o NotebookOutput) difference(got NotebookOutput, anyOrder bool) string {
 
 	same := o.lineMatcher(got)
 	return cmp.Or(
-		notebookDiff("the output", o.Stdout, before+got.Stdout, anyOrder, same),
-		notebookDiff("the standard error", o.Stderr, got.Stderr, anyOrder, same))
+		diffLines("the output", o.Stdout, before+got.Stdout, anyOrder, same),
+		diffLines("the standard error", o.Stderr, got.Stderr, anyOrder, same))
 }
 
-// notebookClosest returns the consecutive lines of stdout that are most like a display's text.
-func notebookClosest(stdout, text string) string {
+// closestLines returns the consecutive lines of stdout that are most like a display's text.
+func closestLines(stdout, text string) string {
 	want := strings.Split(text, "\n")
 	got := strings.Split(stdout, "\n")
 
@@ -208,16 +208,16 @@ func notebookClosest(stdout, text string) string {
 	return strings.Join(closest, "\n")
 }
 
-// notebookDisplayIndex returns where a display was printed, preferably at the start of a line, or -1.
-func notebookDisplayIndex(stdout, text string) int {
+// displayIndex returns where a display was printed, preferably at the start of a line, or -1.
+func displayIndex(stdout, text string) int {
 	if at := strings.Index("\n"+stdout, "\n"+text+"\n"); at >= 0 {
 		return at
 	}
 	return strings.Index(stdout, text+"\n")
 }
 
-// notebookLines splits text. If order does not matter, it sorts the lines and drops empty ones.
-func notebookLines(text string, anyOrder bool) []string {
+// splitLines splits text. If order does not matter, it sorts the lines and drops empty ones.
+func splitLines(text string, anyOrder bool) []string {
 	text = strings.TrimRight(text, "\n")
 	if text == "" {
 		return nil
@@ -230,11 +230,11 @@ func notebookLines(text string, anyOrder bool) []string {
 	return lines
 }
 
-func notebookDiff(stream, wantText, gotText string, anyOrder bool, same notebookMatcher) string {
-	want := notebookLines(wantText, anyOrder)
-	got := notebookLines(gotText, anyOrder)
+func diffLines(stream, wantText, gotText string, anyOrder bool, same matcher) string {
+	want := splitLines(wantText, anyOrder)
+	got := splitLines(gotText, anyOrder)
 	if anyOrder {
-		want, got = notebookUnpaired(want, got, same)
+		want, got = unpaired(want, got, same)
 	}
 
 	quote := func(lines []string, i int) string {
@@ -261,8 +261,8 @@ func notebookDiff(stream, wantText, gotText string, anyOrder bool, same notebook
 	return ""
 }
 
-// notebookUnpaired returns the lines of each sorted list that have no partner in the other.
-func notebookUnpaired(want, got []string, same notebookMatcher) (missing, extra []string) {
+// unpaired returns the lines of each sorted list that have no partner in the other.
+func unpaired(want, got []string, same matcher) (missing, extra []string) {
 	for _, line := range want {
 		i, found := slices.BinarySearch(got, line)
 		extra = append(extra, got[:i]...)
@@ -286,9 +286,9 @@ func notebookUnpaired(want, got []string, same notebookMatcher) (missing, extra 
 	return missing, extra
 }
 
-// notebookSameLine allows for a character that the kernel read in two parts, and so stored as one
+// sameLine allows for a character that the kernel read in two parts, and so stored as one
 // U+FFFD for each byte.
-func notebookSameLine(stored, got string) bool {
+func sameLine(stored, got string) bool {
 	for _, r := range got {
 		rest, ok := strings.CutPrefix(stored, string(r))
 		if size := len(string(r)); !ok && size > 1 {

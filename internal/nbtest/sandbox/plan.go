@@ -1,4 +1,4 @@
-package runner
+package sandbox
 
 import (
 	"cmp"
@@ -13,25 +13,25 @@ import (
 	"strings"
 )
 
-// A notebookPlan says which files a run copies. It decides for each entry of the notebook's
+// A plan says which files a run copies. It decides for each entry of the notebook's
 // directory, and of the directories above it, as a whole: a log with a copied lock and a linked
 // segment would have two writers.
 //
 // Its paths are those of the originals, and lead through no symbolic link.
-type notebookPlan struct {
-	dir  string // of the notebook
-	base string // dir, or the parent of the outermost data directory that contains dir
+type plan struct {
+	Dir  string // of the notebook
+	base string // Dir, or the parent of the outermost data directory that contains Dir
 
 	omitted  []string
-	entries  map[string]notebookUse // those that are copied if they fit
+	entries  map[string]usage // those that are copied if they fit
 	copied   map[string]fs.FileMode
 	bytes    map[string]int64 // of each tree that is copied
-	isLarge  bool             // the copy exceeds notebookLargeCopy, even without the directories of tools
+	isLarge  bool             // the copy exceeds largeCopy, even without the directories of tools
 	hasParts bool             // "test: copy" leaves out some of what would be copied without it
 }
 
-// NotebookPaths are patterns relative to the notebook, in which only * is special.
-type NotebookPaths struct {
+// Paths are patterns relative to the notebook, in which only * is special.
+type Paths struct {
 	Named   []string // from the strings in the cells, so most match no file
 	Copies  []string // from the rule "test: copy"
 	InPlace bool     // from the rule "test: in place"
@@ -42,20 +42,20 @@ type NotebookPaths struct {
 	Omitted []string // absolute paths, without symbolic links, that are neither copied nor linked
 }
 
-// newNotebookPlan fails with errNotebookTooLarge if the module and what the cells name exceed
+// newPlan fails with errTooLarge if the module and what the cells name exceed
 // their limit.
-func newNotebookPlan(
-	dir string, paths NotebookPaths, limits notebookLimits,
-) (*notebookPlan, error) {
+func newPlan(
+	dir string, paths Paths, limits copyLimits,
+) (*plan, error) {
 	dir, err := filepath.EvalSymlinks(dir)
 	if err != nil {
 		return nil, err
 	}
-	p := &notebookPlan{
-		dir:     dir,
+	p := &plan{
+		Dir:     dir,
 		base:    dir,
 		omitted: paths.Omitted,
-		entries: map[string]notebookUse{},
+		entries: map[string]usage{},
 		copied:  map[string]fs.FileMode{},
 		bytes:   map[string]int64{},
 	}
@@ -70,11 +70,11 @@ func newNotebookPlan(
 	var named, partial, unlisted, possible, others []string
 	for _, name := range slices.Sorted(maps.Keys(p.entries)) {
 		switch use := p.entries[name]; {
-		case use == notebookUnnamed:
+		case use == useUnnamed:
 			others = append(others, name)
-		case use == notebookPossible:
+		case use == usePossible:
 			possible = append(possible, name)
-		case use == notebookInModule && len(paths.Copies) > 0:
+		case use == useInModule && len(paths.Copies) > 0:
 			unlisted = append(unlisted, name)
 		case p.isCopiedInPart(name, required):
 			partial = append(partial, name)
@@ -85,41 +85,41 @@ func newNotebookPlan(
 
 	if tooLarge := p.add(named, limits.named); tooLarge != nil {
 		return nil, fmt.Errorf("%w: with %s, they exceed %s or %d files; %s",
-			errNotebookTooLarge, p.list(tooLarge), notebookSize(limits.named),
-			limits.named/notebookMinSize, notebookWaysOut)
+			errTooLarge, p.list(tooLarge), formatSize(limits.named),
+			limits.named/minSize, waysOut)
 	}
 	p.add(partial, limits.partial)
 	p.add(unlisted, limits.partial)
 	p.add(possible, limits.possible)
 	p.hasParts = partial != nil || unlisted != nil
-	p.isLarge = p.totalBytes() > notebookLargeCopy
+	p.isLarge = p.totalBytes() > largeCopy
 
 	p.add(others, limits.others)
 	return p, nil
 }
 
 // findRequired returns the trees that the patterns of "test: copy" select.
-func (p *notebookPlan) findRequired(patterns []string) (required []string) {
+func (p *plan) findRequired(patterns []string) (required []string) {
 	for _, pattern := range patterns {
-		names := notebookGlob(p.dir, pattern)
+		names := Glob(p.Dir, pattern)
 		if names == nil {
-			names = []string{filepath.Join(p.dir, pattern)} // a cell may create it
+			names = []string{filepath.Join(p.Dir, pattern)} // a cell may create it
 		}
 		for _, name := range names {
 			required = append(required, p.enclose(name))
 		}
 	}
-	if required != nil && p.base != p.dir {
-		required = append(required, p.enclose(p.dir)) // or the cells would start in the original
+	if required != nil && p.base != p.Dir {
+		required = append(required, p.enclose(p.Dir)) // or the cells would start in the original
 	}
 	return required
 }
 
 // isCopiedInPart reports whether some of the required trees are parts of an entry. The rest of it
 // may then be linked, and so may a symbolic link into it, unless that would bypass a part's copy.
-func (p *notebookPlan) isCopiedInPart(entry string, required []string) bool {
+func (p *plan) isCopiedInPart(entry string, required []string) bool {
 	hasPart := func(dir string) bool {
-		isBelow := func(part string) bool { return notebookContains(dir, part) }
+		isBelow := func(part string) bool { return containsPath(dir, part) }
 		return !p.isCopied(dir) && slices.ContainsFunc(required, isBelow)
 	}
 
@@ -131,13 +131,13 @@ func (p *notebookPlan) isCopiedInPart(entry string, required []string) bool {
 }
 
 // findEntries sets base and entries. Above the module, only the named entries count.
-func (p *notebookPlan) findEntries(patterns []string) {
-	dirs := notebookAncestors(p.dir)
-	module := slices.IndexFunc(dirs, func(dir string) bool { return notebookHas(dir, "go.mod") })
+func (p *plan) findEntries(patterns []string) {
+	dirs := ancestors(p.Dir)
+	module := slices.IndexFunc(dirs, func(dir string) bool { return hasFile(dir, "go.mod") })
 	module = max(module, 0)
 	for i, dir := range dirs {
 		// A stray lock in a directory such as /tmp says nothing about the module.
-		if notebookHasLog(dir) || (i <= module && notebookHasLock(dir)) {
+		if hasLog(dir) || (i <= module && hasLock(dir)) {
 			p.base = filepath.Dir(dir)
 		}
 	}
@@ -147,17 +147,17 @@ func (p *notebookPlan) findEntries(patterns []string) {
 			continue
 		}
 		list, _ := os.ReadDir(dir) // one above the module may be unreadable
-		uses := notebookUses(dir, p.dir, patterns)
+		uses := findUses(dir, p.Dir, patterns)
 		for _, e := range list {
 			name := filepath.Join(dir, e.Name())
 			if slices.Contains(dirs, name) {
-				uses[name] = notebookNamed
+				uses[name] = useNamed
 			}
 			runsGit := e.Name() == ".git" && slices.Contains(patterns, "git")
-			if i <= module && (runsGit || !notebookIsForTools(name)) {
-				uses[name] = max(uses[name], notebookInModule)
+			if i <= module && (runsGit || !isForTools(name)) {
+				uses[name] = max(uses[name], useInModule)
 			}
-			if !p.isAbove(name) && !slices.Contains(p.omitted, name) && (uses[name] != notebookUnnamed || i <= module) {
+			if !p.isAbove(name) && !slices.Contains(p.omitted, name) && (uses[name] != useUnnamed || i <= module) {
 				p.entries[name] = uses[name]
 			}
 		}
@@ -165,16 +165,16 @@ func (p *notebookPlan) findEntries(patterns []string) {
 }
 
 // isAbove reports whether name is base or a directory above it, which are not copied as a whole.
-func (p *notebookPlan) isAbove(name string) bool { return notebookContains(name, p.base) }
+func (p *plan) isAbove(name string) bool { return containsPath(name, p.base) }
 
-func (p *notebookPlan) isCopied(name string) bool {
+func (p *plan) isCopied(name string) bool {
 	_, ok := p.copied[name]
 	return ok
 }
 
 // enclose returns the least that can be copied for name without splitting a store: the outermost
 // data directory that it is in, or else the directory of a file.
-func (p *notebookPlan) enclose(name string) string {
+func (p *plan) enclose(name string) string {
 	whole := name
 	for ; !p.isAbove(name) && name != filepath.Dir(name); name = filepath.Dir(name) {
 		info, err := os.Lstat(name)
@@ -182,15 +182,15 @@ func (p *notebookPlan) enclose(name string) string {
 		switch {
 		case !isDir && !p.isAbove(filepath.Dir(name)):
 			whole = filepath.Dir(name)
-		case !isDir || notebookHasLog(name) || notebookHasLock(name):
+		case !isDir || hasLog(name) || hasLock(name):
 			whole = name
 		}
 	}
 	return whole
 }
 
-// A notebookTree is a file, or a directory with everything below it.
-type notebookTree struct {
+// A fileTree is a file, or a directory with everything below it.
+type fileTree struct {
 	files map[string]fs.FileInfo
 	size  int64    // what it counts for in a limit
 	needs []string // the trees that must be copied with it
@@ -198,10 +198,10 @@ type notebookTree struct {
 
 // add plans the copies of as many of the names as fit within limit, smallest first. It returns the
 // others, each with the largest tree that it needs.
-func (p *notebookPlan) add(names []string, limit int64) (tooLarge []string) {
-	trees := map[string]*notebookTree{}
-	gather := func(name string) (group map[string]*notebookTree, size int64) {
-		group = map[string]*notebookTree{}
+func (p *plan) add(names []string, limit int64) (tooLarge []string) {
+	trees := map[string]*fileTree{}
+	gather := func(name string) (group map[string]*fileTree, size int64) {
+		group = map[string]*fileTree{}
 		for queue := []string{name}; len(queue) > 0 && size <= limit; queue = queue[1:] {
 			next := queue[0]
 			if group[next] != nil || p.isCopied(next) {
@@ -246,8 +246,8 @@ func (p *notebookPlan) add(names []string, limit int64) (tooLarge []string) {
 }
 
 // scan lists what is not yet planned of a tree. It stops once the size exceeds limit.
-func (p *notebookPlan) scan(top string, limit int64) *notebookTree {
-	tree := &notebookTree{files: map[string]fs.FileInfo{}}
+func (p *plan) scan(top string, limit int64) *fileTree {
+	tree := &fileTree{files: map[string]fs.FileInfo{}}
 	_ = filepath.Walk(top, func(name string, info fs.FileInfo, _ error) error {
 		switch {
 		case tree.size > limit:
@@ -261,7 +261,7 @@ func (p *notebookPlan) scan(top string, limit int64) *notebookTree {
 		}
 
 		tree.files[name] = info
-		tree.size += max(info.Size(), notebookMinSize)
+		tree.size += max(info.Size(), minSize)
 		if info.Mode()&fs.ModeSymlink != 0 {
 			p.follow(tree, top, name)
 		}
@@ -269,43 +269,43 @@ func (p *notebookPlan) scan(top string, limit int64) *notebookTree {
 	})
 
 	// A broker that serves Kafka's directory DIR keeps its own metadata in DIR.logbook.
-	if kafka := strings.TrimSuffix(top, ".logbook"); notebookHas(kafka, "meta.properties") {
+	if kafka := strings.TrimSuffix(top, ".logbook"); hasFile(kafka, "meta.properties") {
 		tree.needs = append(tree.needs, kafka, kafka+".logbook")
 	}
 	return tree
 }
 
 // follow makes the tree at top need the target of one of its symbolic links.
-func (p *notebookPlan) follow(tree *notebookTree, top, link string) {
+func (p *plan) follow(tree *fileTree, top, link string) {
 	target, err := filepath.EvalSymlinks(link)
-	if err != nil || p.isAbove(target) || notebookContains(top, target) {
+	if err != nil || p.isAbove(target) || containsPath(top, target) {
 		return
 	}
 	if info, err := os.Stat(target); err != nil || (!info.IsDir() && !info.Mode().IsRegular()) {
 		return
 	}
-	if p.entries[top] >= notebookInModule && notebookIsPython(link) {
+	if p.entries[top] >= useInModule && isPython(link) {
 		return // its target would bring all of the system's programs
 	}
 	tree.needs = append(tree.needs, p.treeOf(target))
 }
 
-// notebookIsForTools reports whether dir belongs to a tool. It is often large, and cells leave it
+// isForTools reports whether dir belongs to a tool. It is often large, and cells leave it
 // alone.
-func notebookIsForTools(dir string) bool {
+func isForTools(dir string) bool {
 	return slices.Contains([]string{".git", ".build", "node_modules"}, filepath.Base(dir)) ||
-		notebookHas(dir, "pyvenv.cfg")
+		hasFile(dir, "pyvenv.cfg")
 }
 
-// notebookIsPython reports whether name is a program of a Python virtual environment.
-func notebookIsPython(name string) bool {
+// isPython reports whether name is a program of a Python virtual environment.
+func isPython(name string) bool {
 	bin := filepath.Dir(name)
-	return filepath.Base(bin) == "bin" && notebookHas(filepath.Dir(bin), "pyvenv.cfg")
+	return filepath.Base(bin) == "bin" && hasFile(filepath.Dir(bin), "pyvenv.cfg")
 }
 
 // treeOf returns the tree that is copied for the target of a symbolic link.
-func (p *notebookPlan) treeOf(target string) string {
-	for _, name := range notebookAncestors(target) {
+func (p *plan) treeOf(target string) string {
+	for _, name := range ancestors(target) {
 		if _, isEntry := p.entries[name]; isEntry {
 			return name
 		}
@@ -313,12 +313,12 @@ func (p *notebookPlan) treeOf(target string) string {
 	return p.enclose(target)
 }
 
-// links returns the entries that did not fit. It leaves out the directories of tools, unless the
+// Links returns the entries that did not fit. It leaves out the directories of tools, unless the
 // cells name them.
-func (p *notebookPlan) links() (names []string) {
+func (p *plan) Links() (names []string) {
 	for name, use := range p.entries {
 		_, err := os.Lstat(name)
-		if err == nil && !p.isCopied(name) && use != notebookUnnamed {
+		if err == nil && !p.isCopied(name) && use != useUnnamed {
 			names = append(names, name)
 		}
 	}
@@ -326,8 +326,8 @@ func (p *notebookPlan) links() (names []string) {
 }
 
 // describeLinks names the links, or returns "".
-func (p *notebookPlan) describeLinks() string {
-	names := p.links()
+func (p *plan) describeLinks() string {
+	names := p.Links()
 	if names == nil {
 		return ""
 	}
@@ -335,7 +335,7 @@ func (p *notebookPlan) describeLinks() string {
 		"; if a cell changes or walks one, add this line to it: // test: copy PATH"
 }
 
-func (p *notebookPlan) totalBytes() (total int64) {
+func (p *plan) totalBytes() (total int64) {
 	for _, n := range p.bytes {
 		total += n
 	}
@@ -343,7 +343,7 @@ func (p *notebookPlan) totalBytes() (total int64) {
 }
 
 // describeCopy gives the size of the copy, and the trees that account for most of it.
-func (p *notebookPlan) describeCopy() string {
+func (p *plan) describeCopy() string {
 	var most int64
 	for _, n := range p.bytes {
 		most = max(most, n)
@@ -355,15 +355,15 @@ func (p *notebookPlan) describeCopy() string {
 			names = append(names, name)
 		}
 	}
-	return notebookSize(p.totalBytes()) + ", mostly " + p.list(names)
+	return formatSize(p.totalBytes()) + ", mostly " + p.list(names)
 }
 
-// NotebookFileNotes returns what the user should know about the files of the test of a notebook in
+// Notes returns what the user should know about the files of the test of a notebook in
 // dir, as they are now.
-func NotebookFileNotes(dir string, paths NotebookPaths) (notes []string, err error) {
-	p, err := newNotebookPlan(dir, paths, notebookDefaultLimits)
+func Notes(dir string, paths Paths) (notes []string, err error) {
+	p, err := newPlan(dir, paths, defaultLimits)
 	switch {
-	case errors.Is(err, errNotebookTooLarge):
+	case errors.Is(err, errTooLarge):
 		return []string{"its test will not start: " + err.Error()}, nil
 	case err != nil:
 		return nil, err
@@ -382,14 +382,14 @@ func NotebookFileNotes(dir string, paths NotebookPaths) (notes []string, err err
 }
 
 // list formats some files for a message. A directory stands for the files in it.
-func (p *notebookPlan) list(names []string) string {
+func (p *plan) list(names []string) string {
 	const limit = 10
 	var short []string
 	for _, name := range slices.Sorted(slices.Values(names)) {
-		if !notebookContains(name, p.dir) { // "." and ".." would be hard to see
-			name, _ = filepath.Rel(p.dir, name) // both are absolute
+		if !containsPath(name, p.Dir) { // "." and ".." would be hard to see
+			name, _ = filepath.Rel(p.Dir, name) // both are absolute
 		}
-		contains := func(dir string) bool { return notebookContains(dir, name) }
+		contains := func(dir string) bool { return containsPath(dir, name) }
 		if slices.ContainsFunc(short, contains) {
 			continue
 		}
@@ -401,16 +401,16 @@ func (p *notebookPlan) list(names []string) string {
 	return strings.Join(short, ", ")
 }
 
-// notebookHasLog reports whether dir is a log, or the data directory of Logbook or Kafka.
-func notebookHasLog(dir string) bool {
+// hasLog reports whether dir is a log, or the data directory of Logbook or Kafka.
+func hasLog(dir string) bool {
 	_, err := os.Lstat(filepath.Join(dir, "__cluster_metadata"))
-	return err == nil || notebookHas(dir, "log.meta", "meta.properties")
+	return err == nil || hasFile(dir, "log.meta", "meta.properties")
 }
 
-func notebookHasLock(dir string) bool { return notebookHas(dir, "lock", "LOCK", ".lock") }
+func hasLock(dir string) bool { return hasFile(dir, "lock", "LOCK", ".lock") }
 
-// notebookHas reports whether dir has a regular file with one of the names.
-func notebookHas(dir string, names ...string) bool {
+// hasFile reports whether dir has a regular file with one of the names.
+func hasFile(dir string, names ...string) bool {
 	return slices.ContainsFunc(names, func(name string) bool {
 		info, err := os.Stat(filepath.Join(dir, name))
 		return err == nil && info.Mode().IsRegular()

@@ -1,4 +1,4 @@
-package runner
+package expect
 
 import (
 	"fmt"
@@ -8,9 +8,9 @@ import (
 	"unicode"
 )
 
-// notebookVariables are patterns for what commonly varies. Plain numbers are not among them, since
+// variables are patterns for what commonly varies. Plain numbers are not among them, since
 // another count or offset is more likely a bug.
-var notebookVariables = []string{
+var variables = []string{
 	`(/private)?(/tmp|/var/folders/[^/]+/[^/]+/T)/[\w.-]+`,
 	`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`,
 	`(\d{4}-\d\d-\d\d[T ])?\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d| [+-]\d{4} \S+( m=\S+)?)?`,
@@ -19,14 +19,14 @@ var notebookVariables = []string{
 	`\s*\b(\d+h)?(\d+m)?\d+(\.\d+)? ?(ns|µs|us|ms|s|seconds)\b\s*`,
 }
 
-// suggest returns the rules that would make got match the stored output o, or nil. They spare the
+// Suggest returns the rules that would make got match the stored output o, or nil. They spare the
 // values that are equal in both, which may be the cell's results, except for those in unchecked.
-func (o NotebookOutput) suggest(got NotebookOutput, anyOrder bool) (rules, unchecked []string) {
+func (o Output) Suggest(got Output, anyOrder bool) (rules, unchecked []string) {
 	matches := func(patterns []string, anyOrder bool) bool {
 		return o.mask(patterns).difference(got.mask(patterns), anyOrder) == ""
 	}
-	if !matches(notebookVariables, anyOrder) {
-		if !matches(notebookVariables, true) {
+	if !matches(variables, anyOrder) {
+		if !matches(variables, true) {
 			return nil, nil
 		}
 		anyOrder = true
@@ -34,14 +34,14 @@ func (o NotebookOutput) suggest(got NotebookOutput, anyOrder bool) (rules, unche
 	}
 
 	var needed []string
-	for i, general := range notebookVariables {
-		later := notebookVariables[i+1:]
+	for i, general := range variables {
+		later := variables[i+1:]
 		if matches(slices.Concat(needed, later), anyOrder) {
 			continue
 		}
 
-		values := notebookCompareValues(o.mask(needed), got.mask(needed), general)
-		patterns := notebookNarrow(values, general)
+		values := compareValues(o.mask(needed), got.mask(needed), general)
+		patterns := narrow(values, general)
 		if patterns == nil || !matches(slices.Concat(needed, patterns, later), anyOrder) {
 			patterns = []string{general}
 		}
@@ -49,7 +49,7 @@ func (o NotebookOutput) suggest(got NotebookOutput, anyOrder bool) (rules, unche
 		for _, pattern := range patterns {
 			needed = append(needed, pattern)
 			rules = append(rules, "ignore pattern "+pattern)
-			for _, v := range notebookCovered(values, pattern) {
+			for _, v := range coveredBy(values, pattern) {
 				if v.isEqual && !slices.Contains(unchecked, v.text()) {
 					unchecked = append(unchecked, v.text())
 				}
@@ -59,8 +59,8 @@ func (o NotebookOutput) suggest(got NotebookOutput, anyOrder bool) (rules, unche
 	return rules, unchecked
 }
 
-// notebookUncheckedNote warns of the values that suggested rules stop checking, or returns "".
-func notebookUncheckedNote(values []string) string {
+// UncheckedNote warns of the values that suggested rules stop checking, or returns "".
+func UncheckedNote(values []string) string {
 	const limit = 10
 	if values == nil {
 		return ""
@@ -74,24 +74,24 @@ func notebookUncheckedNote(values []string) string {
 		". If one is a result, print what varies under a label of its own instead.\n"
 }
 
-// A notebookValue is a match of one of notebookVariables in either of two runs.
-type notebookValue struct {
+// A value is a match of one of variables in either of two runs.
+type value struct {
 	line       string
 	start, end int
 	isEqual    bool // the other run has it too
 	varies     bool // it differs, or the value at its place in a line of the same form does
 }
 
-func (v *notebookValue) text() string { return strings.TrimSpace(v.line[v.start:v.end]) }
+func (v *value) text() string { return strings.TrimSpace(v.line[v.start:v.end]) }
 
 var (
-	notebookNumberOrSpace = regexp.MustCompile(`[\d\s]+`)
-	notebookZero          = regexp.MustCompile(`^0(\.0+)? ?\pL+$`)
-	notebookContextToken  = regexp.MustCompile(`\s+|[\pL\d_]+|.`)
+	numberOrSpace = regexp.MustCompile(`[\d\s]+`)
+	zero          = regexp.MustCompile(`^0(\.0+)? ?\pL+$`)
+	contextToken  = regexp.MustCompile(`\s+|[\pL\d_]+|.`)
 )
 
-// notebookCompareValues returns the matches of a pattern in two runs.
-func notebookCompareValues(want, got NotebookOutput, pattern string) (values []*notebookValue) {
+// compareValues returns the matches of a pattern in two runs.
+func compareValues(want, got Output, pattern string) (values []*value) {
 	type place struct {
 		form  string // the line without its values
 		index int
@@ -101,17 +101,17 @@ func notebookCompareValues(want, got NotebookOutput, pattern string) (values []*
 		text string
 	}
 	column := func(p place) place {
-		return place{notebookNumberOrSpace.ReplaceAllString(p.form, ""), p.index}
+		return place{numberOrSpace.ReplaceAllString(p.form, ""), p.index}
 	}
 
 	re := regexp.MustCompile(pattern)
 	var identities []identity
 	surplus := map[identity]int{} // of want over got
-	for run, o := range []NotebookOutput{want, got} {
-		forms := strings.Split(o.mask(notebookVariables).all(), "\n")
+	for run, o := range []Output{want, got} {
+		forms := strings.Split(o.mask(variables).all(), "\n")
 		for i, line := range strings.Split(o.all(), "\n") {
 			for index, span := range re.FindAllStringIndex(line, -1) {
-				v := &notebookValue{line: line, start: span[0], end: span[1]}
+				v := &value{line: line, start: span[0], end: span[1]}
 				id := identity{place{forms[i], index}, v.text()}
 				values = append(values, v)
 				identities = append(identities, id)
@@ -131,16 +131,16 @@ func notebookCompareValues(want, got NotebookOutput, pattern string) (values []*
 	return values
 }
 
-// notebookNarrow returns patterns that tie a general one to the text beside the values that vary.
+// narrow returns patterns that tie a general one to the text beside the values that vary.
 // It returns nil if no value needs to be spared, or if a few patterns cannot do that.
-func notebookNarrow(values []*notebookValue, general string) (patterns []string) {
+func narrow(values []*value, general string) (patterns []string) {
 	const limit = 10
-	var varying, steady []*notebookValue
+	var varying, steady []*value
 	for _, v := range values {
 		switch {
 		case v.varies:
 			varying = append(varying, v)
-		case !notebookZero.MatchString(v.text()): // a coarse clock gives that by chance
+		case !zero.MatchString(v.text()): // a coarse clock gives that by chance
 			steady = append(steady, v)
 		}
 	}
@@ -150,10 +150,10 @@ func notebookNarrow(values []*notebookValue, general string) (patterns []string)
 
 	for len(varying) > 0 {
 		var best string
-		var covered []*notebookValue
+		var covered []*value
 		for _, pattern := range varying[0].patterns(general) {
-			these := notebookCovered(varying, pattern)
-			if len(these) > len(covered) && notebookCovered(steady, pattern) == nil {
+			these := coveredBy(varying, pattern)
+			if len(these) > len(covered) && coveredBy(steady, pattern) == nil {
 				best, covered = pattern, these
 			}
 		}
@@ -162,21 +162,21 @@ func notebookNarrow(values []*notebookValue, general string) (patterns []string)
 		}
 
 		patterns = append(patterns, best)
-		isCovered := map[*notebookValue]bool{}
+		isCovered := map[*value]bool{}
 		for _, v := range covered {
 			isCovered[v] = true
 		}
-		varying = slices.DeleteFunc(varying, func(v *notebookValue) bool { return isCovered[v] })
+		varying = slices.DeleteFunc(varying, func(v *value) bool { return isCovered[v] })
 	}
 	return patterns
 }
 
 // patterns returns the general pattern with some of the text beside the value, most readable first.
-func (v *notebookValue) patterns(general string) []string {
+func (v *value) patterns(general string) []string {
 	const limit = 12
-	before := notebookContextPatterns(v.line[:v.start])
+	before := contextPatterns(v.line[:v.start])
 	before = append([]string{"^"}, before...)
-	after := append(notebookContextPatterns(v.line[v.end:]), "$")
+	after := append(contextPatterns(v.line[v.end:]), "$")
 
 	var withWord, others []string
 	add := func(pattern, context string) {
@@ -197,9 +197,9 @@ func (v *notebookValue) patterns(general string) []string {
 	return append(withWord, others...)
 }
 
-// notebookContextPatterns returns a pattern for each word, sign and run of spaces in text.
-func notebookContextPatterns(text string) (patterns []string) {
-	for _, token := range notebookContextToken.FindAllString(text, -1) {
+// contextPatterns returns a pattern for each word, sign and run of spaces in text.
+func contextPatterns(text string) (patterns []string) {
+	for _, token := range contextToken.FindAllString(text, -1) {
 		if strings.TrimSpace(token) == "" {
 			patterns = append(patterns, `\s+`)
 		} else {
@@ -209,8 +209,8 @@ func notebookContextPatterns(text string) (patterns []string) {
 	return patterns
 }
 
-// notebookCovered returns the values of which a pattern would mask any part.
-func notebookCovered(values []*notebookValue, pattern string) (covered []*notebookValue) {
+// coveredBy returns the values of which a pattern would mask any part.
+func coveredBy(values []*value, pattern string) (covered []*value) {
 	re := regexp.MustCompile(pattern)
 	for _, v := range values {
 		start := v.start + strings.Index(v.line[v.start:], v.text())

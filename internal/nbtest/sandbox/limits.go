@@ -1,4 +1,4 @@
-package runner
+package sandbox
 
 import (
 	"errors"
@@ -10,43 +10,43 @@ import (
 	"syscall"
 )
 
-// notebookLimits bounds the bytes that are copied. Each kind of entry has a limit of its own, so
+// copyLimits bounds the bytes that are copied. Each kind of entry has a limit of its own, so
 // that the others cannot displace it. Past its limit, an entry is linked, or the test refuses.
-type notebookLimits struct {
+type copyLimits struct {
 	named    int64 // for the module and named entries; past it, the test does not start
 	partial  int64 // for what a notebook with "test: copy" does not select
 	possible int64
 	others   int64 // for the directories of tools
 }
 
-var notebookDefaultLimits = notebookLimits{
+var defaultLimits = copyLimits{
 	named:    10 << 30,
 	partial:  10 << 30,
-	possible: notebookLargeCopy,
+	possible: largeCopy,
 	others:   256 << 20,
 }
 
 const (
-	// notebookMinSize is the least that a file counts for, so that the limits bound their number too.
-	notebookMinSize = 16 << 10
-	// notebookLargeCopy is the size from which a copy is worth a note, and a look at the free space.
-	notebookLargeCopy = 1 << 30
+	// minSize is the least that a file counts for, so that the limits bound their number too.
+	minSize = 16 << 10
+	// largeCopy is the size from which a copy is worth a note, and a look at the free space.
+	largeCopy = 1 << 30
 )
 
-var errNotebookTooLarge = errors.New("the files that the cells may use are too large to copy")
+var errTooLarge = errors.New("the files that the cells may use are too large to copy")
 
-const notebookWaysOut = `add one of these lines to a cell, save it, and regenerate the test:
+const waysOut = `add one of these lines to a cell, save it, and regenerate the test:
   to copy what the cells change or walk, and link what is too large: // test: copy PATH
   to let the cells use and change the originals:                     // test: in place`
 
-// notebookAvailable matches the last numbers in the output of df -P.
-var notebookAvailable = regexp.MustCompile(`\s[1-9]\d*\s+\d+\s+(\d+)\s+\d+%\s`)
+// available matches the last numbers in the output of df -P.
+var available = regexp.MustCompile(`\s[1-9]\d*\s+\d+\s+(\d+)\s+\d+%\s`)
 
-// notebookFreeSpace returns the bytes that dir has room for, or math.MaxInt64 if that is unknown.
+// freeSpace returns the bytes that dir has room for, or math.MaxInt64 if that is unknown.
 // It asks df, since syscall.Statfs does not compile on every system.
-func notebookFreeSpace(dir string) int64 {
+func freeSpace(dir string) int64 {
 	out, _ := exec.Command("df", "-Pk", dir).Output()
-	match := notebookAvailable.FindSubmatch(out)
+	match := available.FindSubmatch(out)
 	if match == nil {
 		return math.MaxInt64
 	}
@@ -55,12 +55,12 @@ func notebookFreeSpace(dir string) int64 {
 	return min(kib, math.MaxInt64>>10) << 10
 }
 
-func notebookIsFull(err error) bool {
+func isFull(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) ||
 		errors.Is(err, syscall.EFBIG)
 }
 
-func notebookSize(n int64) string {
+func formatSize(n int64) string {
 	if n < 1<<30 {
 		return fmt.Sprintf("%.1f MiB", float64(n)/(1<<20))
 	}

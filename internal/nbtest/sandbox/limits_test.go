@@ -1,6 +1,6 @@
 //go:build linux || darwin
 
-package runner
+package sandbox
 
 import (
 	"math"
@@ -13,9 +13,9 @@ import (
 )
 
 func TestFreeSpace(t *testing.T) {
-	assert.Positive(t, notebookFreeSpace(t.TempDir()))
-	assert.Less(t, notebookFreeSpace(t.TempDir()), int64(math.MaxInt64))
-	assert.EqualValues(t, math.MaxInt64, notebookFreeSpace(t.TempDir()+"/missing"))
+	assert.Positive(t, freeSpace(t.TempDir()))
+	assert.Less(t, freeSpace(t.TempDir()), int64(math.MaxInt64))
+	assert.EqualValues(t, math.MaxInt64, freeSpace(t.TempDir()+"/missing"))
 }
 
 // reportLittleSpace puts a df on the PATH that finds 1 GiB.
@@ -41,8 +41,8 @@ func TestFullDiskLinksNoSmallDirectory(t *testing.T) {
 	require.NoError(t, os.Truncate(dir+"/data/state", 300<<20))
 	limitFileSize(t)
 
-	paths := NotebookPaths{Named: []string{"data/state"}, Copies: []string{"data/out"}}
-	_, err := notebookPrepare(t.TempDir()+"/files", dir, paths, notebookDefaultLimits)
+	paths := Paths{Named: []string{"data/state"}, Copies: []string{"data/out"}}
+	_, err := prepareWithin(t.TempDir()+"/files", dir, paths, defaultLimits)
 	require.ErrorIs(t, err, syscall.EFBIG)
 }
 
@@ -56,18 +56,18 @@ func TestCopyThatDoesNotFit(t *testing.T) {
 			root := t.TempDir() + "/files"
 			fill(t)
 
-			paths := NotebookPaths{Named: []string{"data", "small"}}
-			_, err := notebookPrepare(root, dir, paths, notebookDefaultLimits)
+			paths := Paths{Named: []string{"data", "small"}}
+			_, err := prepareWithin(root, dir, paths, defaultLimits)
 			require.ErrorContains(t, err, "cannot copy 2.0 GiB, mostly data, to ")
-			require.ErrorContains(t, err, notebookWaysOut)
+			require.ErrorContains(t, err, waysOut)
 			assert.NoDirExists(t, root)
 
 			paths.Copies = []string{"data/out", "small/out"}
-			f, err := notebookPrepare(root, dir, paths, notebookDefaultLimits)
+			f, err := prepareWithin(root, dir, paths, defaultLimits)
 			require.NoError(t, err)
-			assert.FileExists(t, root+f.dir+"/data/raw")
+			assert.FileExists(t, root+f.Dir+"/data/raw")
 			for _, name := range []string{"/data/out/a", "/small/b"} {
-				require.NoError(t, os.Remove(root+f.dir+name))
+				require.NoError(t, os.Remove(root+f.Dir+name))
 				assert.FileExists(t, dir+name)
 			}
 		})

@@ -1,4 +1,4 @@
-package runner
+package expect
 
 import (
 	"fmt"
@@ -11,20 +11,20 @@ import (
 // time of the run may differ, so the others are compared here. They are read from the notebook,
 // since a test that stored them would change with each run in the kernel.
 
-// A notebookDate is a date in the format of package log, and the line that has it.
-type notebookDate struct{ text, line string }
+// A logDate is a date in the format of package log, and the line that has it.
+type logDate struct{ text, line string }
 
-func notebookDates(text string) (dates []notebookDate) {
+func findDates(text string) (dates []logDate) {
 	for line := range strings.SplitSeq(text, "\n") {
-		for _, date := range notebookLogTime.FindAllString(line, -1) {
-			dates = append(dates, notebookDate{date, line})
+		for _, date := range logTime.FindAllString(line, -1) {
+			dates = append(dates, logDate{date, line})
 		}
 	}
 	return dates
 }
 
 // isBetween reports whether the date is between two times in some time zone.
-func (d notebookDate) isBetween(start, end time.Time) bool {
+func (d logDate) isBetween(start, end time.Time) bool {
 	date, err := time.Parse("2006/01/02 15:04:05 ", d.text)
 	if err != nil {
 		return false
@@ -39,29 +39,29 @@ func (d notebookDate) isBetween(start, end time.Time) bool {
 	return false
 }
 
-// changedDate describes a printed date that is neither saved nor between start and now, or returns
+// ChangedDate describes a printed date that is neither saved nor between start and now, or returns
 // "".
-func (c *notebookCell) changedDate(saved, printed NotebookOutput, start time.Time) string {
-	if c.mustFail {
-		printed.Stderr = notebookPanic.FindString(printed.Stderr)
+func (c Comparison) ChangedDate(saved, printed Output, start time.Time) string {
+	if c.MustFail {
+		printed.Stderr = panicLine.FindString(printed.Stderr)
 	}
-	saved = saved.apply(notebookRender).mask(c.ignore)
-	printed = printed.apply(notebookRender).mask(c.ignore)
+	saved = saved.apply(render).mask(c.Ignore)
+	printed = printed.apply(render).mask(c.Ignore)
 
-	want := notebookDates(saved.all())
-	got := slices.DeleteFunc(notebookDates(printed.all()), func(d notebookDate) bool {
+	want := findDates(saved.all())
+	got := slices.DeleteFunc(findDates(printed.all()), func(d logDate) bool {
 		return d.isBetween(start, time.Now())
 	})
 
 	// The place of a display among the other lines is not known.
-	if c.anyOrder || slices.ContainsFunc(saved.Displays, notebookLogTime.MatchString) {
-		byDate := func(a, b notebookDate) int { return strings.Compare(a.text, b.text) }
+	if c.AnyOrder || slices.ContainsFunc(saved.Displays, logTime.MatchString) {
+		byDate := func(a, b logDate) int { return strings.Compare(a.text, b.text) }
 		slices.SortStableFunc(want, byDate)
 		slices.SortStableFunc(got, byDate)
 	}
 
 	for _, date := range got {
-		i := slices.IndexFunc(want, func(d notebookDate) bool { return d.text == date.text })
+		i := slices.IndexFunc(want, func(d logDate) bool { return d.text == date.text })
 		if i >= 0 {
 			want = want[i+1:]
 			continue

@@ -1,4 +1,4 @@
-package runner
+package expect
 
 import (
 	"strings"
@@ -21,7 +21,7 @@ func TestOnlyTheTimeOfTheRunMayChange(t *testing.T) {
 		time.Sleep(2 * time.Second)
 
 		for _, c := range []struct {
-			cell           notebookCell
+			cell           Comparison
 			saved, printed string
 			passes         bool
 		}{
@@ -32,12 +32,12 @@ func TestOnlyTheTimeOfTheRunMayChange(t *testing.T) {
 			{saved: "A", printed: "OLD"},
 			{saved: "A\nB", printed: "A\nA"},
 			{saved: "A\nB", printed: "B\nA"},
-			{cell: notebookCell{anyOrder: true}, saved: "A\nB", printed: "B\nA", passes: true},
-			{cell: notebookCell{anyOrder: true}, saved: "A\nB", printed: "B\nB"},
-			{cell: notebookCell{ignore: []string{"due .*"}}, saved: "due A", printed: "due B", passes: true},
+			{cell: Comparison{AnyOrder: true}, saved: "A\nB", printed: "B\nA", passes: true},
+			{cell: Comparison{AnyOrder: true}, saved: "A\nB", printed: "B\nB"},
+			{cell: Comparison{Ignore: []string{"due .*"}}, saved: "due A", printed: "due B", passes: true},
 		} {
-			saved := NotebookOutput{Stdout: dates.Replace(c.saved)}
-			problem := c.cell.changedDate(saved, NotebookOutput{Stdout: dates.Replace(c.printed)}, start)
+			saved := Output{Stdout: dates.Replace(c.saved)}
+			problem := c.cell.ChangedDate(saved, Output{Stdout: dates.Replace(c.printed)}, start)
 			assert.Equal(t, c.passes, problem == "", "%q for %q: %s", c.printed, c.saved, problem)
 		}
 	})

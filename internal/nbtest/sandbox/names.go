@@ -1,4 +1,4 @@
-package runner
+package sandbox
 
 import (
 	"io/fs"
@@ -8,42 +8,42 @@ import (
 	"unicode"
 )
 
-// A notebookUse says how clearly the cells refer to a file or directory.
-type notebookUse int
+// A usage says how clearly the cells refer to a file or directory.
+type usage int
 
 const (
-	notebookUnnamed  notebookUse = iota
-	notebookPossible             // only a vague pattern matches it, as "%ds" matches "videos"
-	notebookInModule             // a package or a script may use it, although no cell names it
-	notebookNamed
+	useUnnamed  usage = iota
+	usePossible       // only a vague pattern matches it, as "%ds" matches "videos"
+	useInModule       // a package or a script may use it, although no cell names it
+	useNamed
 )
 
-// notebookUses returns the entries of dir that some patterns match, or lead through. The patterns
+// findUses returns the entries of dir that some patterns match, or lead through. The patterns
 // are relative to the directory from.
-func notebookUses(dir, from string, patterns []string) map[string]notebookUse {
-	uses := map[string]notebookUse{}
+func findUses(dir, from string, patterns []string) map[string]usage {
+	uses := map[string]usage{}
 	for _, pattern := range patterns {
 		below, _ := filepath.Rel(dir, filepath.Join(from, pattern)) // both are absolute
 		first, rest, _ := strings.Cut(filepath.ToSlash(below), "/")
 		namesFile := strings.Trim(rest, "*/.-_ ") != ""
 
-		for _, name := range notebookGlob(dir, first) {
+		for _, name := range Glob(dir, first) {
 			switch {
-			case notebookSpells(first, filepath.Base(name)):
-				uses[name] = notebookNamed
-			case namesFile && notebookGlob(name, rest) != nil:
-				uses[name] = notebookNamed
+			case spells(first, filepath.Base(name)):
+				uses[name] = useNamed
+			case namesFile && Glob(name, rest) != nil:
+				uses[name] = useNamed
 			default:
-				uses[name] = max(uses[name], notebookPossible)
+				uses[name] = max(uses[name], usePossible)
 			}
 		}
 	}
 	return uses
 }
 
-// notebookSpells reports whether a pattern that matches name gives at least three of its
+// spells reports whether a pattern that matches name gives at least three of its
 // characters, or as many as it has letters: "v*" spells "v1", but not "videos".
-func notebookSpells(pattern, name string) bool {
+func spells(pattern, name string) bool {
 	letters := 0
 	for _, r := range name {
 		if unicode.IsLetter(r) {
@@ -55,9 +55,9 @@ func notebookSpells(pattern, name string) bool {
 	return given > 0 && given >= min(3, letters)
 }
 
-// notebookGlob returns the matches of a pattern that is relative to dir. Only * is special, and
+// Glob returns the matches of a pattern that is relative to dir. Only * is special, and
 // only in the pattern.
-func notebookGlob(dir, pattern string) []string {
+func Glob(dir, pattern string) []string {
 	literal := strings.NewReplacer(`\`, `\\`, "[", `\[`, "?", `\?`)
 	pattern = filepath.ToSlash(filepath.Clean(pattern))
 	for strings.HasPrefix(pattern, "../") {
@@ -72,8 +72,8 @@ func notebookGlob(dir, pattern string) []string {
 	return names
 }
 
-// notebookAncestors returns name and the directories above it, nearest first.
-func notebookAncestors(name string) []string {
+// ancestors returns name and the directories above it, nearest first.
+func ancestors(name string) []string {
 	names := []string{name}
 	for name != filepath.Dir(name) {
 		name = filepath.Dir(name)
@@ -82,7 +82,7 @@ func notebookAncestors(name string) []string {
 	return names
 }
 
-func notebookContains(dir, name string) bool {
+func containsPath(dir, name string) bool {
 	below, err := filepath.Rel(dir, name)
 	return err == nil && filepath.IsLocal(below)
 }

@@ -1,4 +1,4 @@
-package runner
+package sandbox
 
 import (
 	"errors"
@@ -20,7 +20,7 @@ import (
 // In these tables, paths are relative to the notebook, and D is the data folder.
 const layoutFiles = "out ../other/y D/t/a D/t/u/b D/o/x D/s/lock D/s/u/segment D/db D/db-wal"
 
-var layoutLimits = notebookLimits{named: 48 * notebookMinSize, partial: 24 * notebookMinSize}
+var layoutLimits = copyLimits{named: 48 * minSize, partial: 24 * minSize}
 
 var layoutPlaces = map[string]string{
 	"beside": "data", "in the module": "../data", "above the module": "../../data", "symlink": "alias",
@@ -151,7 +151,7 @@ func (l *layout) reset() {
 	for large := range strings.FieldsSeq(l.large) {
 		switch {
 		case strings.HasSuffix(large, "/"):
-			for i := range layoutLimits.named / notebookMinSize {
+			for i := range layoutLimits.named / minSize {
 				create(fmt.Sprint(large, i), 16)
 			}
 		case strings.HasSuffix(large, "mid"):
@@ -185,25 +185,25 @@ func (l *layout) check(action string, c layoutCell) {
 	tooLarge := l.large != "" && !strings.HasSuffix(l.large, "mid")
 	for known, find := range layoutKnown {
 		name := action + ", " + known
-		var paths NotebookPaths
+		var paths Paths
 		for file := range strings.FieldsSeq(l.expand(c.paths)) {
 			paths.Named = append(paths.Named, find(file)...)
 		}
 
-		f, err := notebookPrepare(root, l.dir(), paths, layoutLimits)
+		f, err := prepareWithin(root, l.dir(), paths, layoutLimits)
 		if tooLarge {
-			require.ErrorIs(l, err, errNotebookTooLarge, name)
+			require.ErrorIs(l, err, errTooLarge, name)
 			if strings.Contains(l.large, "D") {
 				require.ErrorContains(l, err, l.data, name)
 			}
 			require.NoDirExists(l, root, name)
 
 			paths.Copies = []string{l.data}
-			f, err = notebookPrepare(root, l.dir(), paths, layoutLimits)
+			f, err = prepareWithin(root, l.dir(), paths, layoutLimits)
 		}
 		require.NoError(l, err, name)
 
-		assert.Equal(l, want, l.run(c, f.root+f.dir), name)
+		assert.Equal(l, want, l.run(c, f.Root+f.Dir), name)
 		require.Equal(l, l.initial, l.originals(), name)
 		require.NoError(l, os.RemoveAll(root))
 	}

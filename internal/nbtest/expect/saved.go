@@ -1,4 +1,6 @@
-package runner
+// Package expect reads what a notebook has saved, and compares a cell's output with it. Generated
+// tests include it, as package runner says.
+package expect
 
 import (
 	"bytes"
@@ -19,9 +21,9 @@ import (
 	"logbook/internal/cells"
 )
 
-// A NotebookFile is a notebook in nbformat 4.
-type NotebookFile struct {
-	Cells    []NotebookFileCell
+// A Notebook is a notebook in nbformat 4.
+type Notebook struct {
+	Cells    []Cell
 	NBFormat int
 	Metadata struct {
 		KernelSpec   struct{ Name, Language string }
@@ -29,48 +31,48 @@ type NotebookFile struct {
 	}
 }
 
-// A NotebookFileCell is a cell in nbformat 4.
-type NotebookFileCell struct {
+// A Cell is a cell in nbformat 4.
+type Cell struct {
 	Type     string `json:"cell_type"`
 	Count    *int   `json:"execution_count"`
-	Source   NotebookString
+	Source   String
 	Metadata struct{ Tags []string }
 	Outputs  []struct {
 		Type     string `json:"output_type"`
 		Name     string
-		Text     NotebookString
+		Text     String
 		Evalue   string
 		Data     map[string]json.RawMessage
 		Metadata map[string]any
 	}
 }
 
-// A NotebookString is a string that a notebook may store as a list of lines.
-type NotebookString string
+// A String is a string that a notebook may store as a list of lines.
+type String string
 
 // UnmarshalJSON accepts a string or a list of strings.
-func (s *NotebookString) UnmarshalJSON(data []byte) error {
+func (s *String) UnmarshalJSON(data []byte) error {
 	if !bytes.HasPrefix(data, []byte("[")) {
 		return json.Unmarshal(data, (*string)(s))
 	}
 
 	var lines []string
 	err := json.Unmarshal(data, &lines)
-	*s = NotebookString(strings.Join(lines, ""))
+	*s = String(strings.Join(lines, ""))
 	return err
 }
 
-// NotebookRead reads a notebook's file.
-func NotebookRead(name string) (*NotebookFile, error) {
+// Read reads a notebook's file.
+func Read(name string) (*Notebook, error) {
 	data, err := os.ReadFile(name)
 	if err != nil {
 		return nil, err
 	}
-	return NotebookParse(name, data)
+	return Parse(name, data)
 }
 
-// NotebookParse decodes the content of a notebook's file.
-func NotebookParse(name string, data []byte) (*NotebookFile, error) {
+// Parse decodes the content of a notebook's file.
+func Parse(name string, data []byte) (*Notebook, error) {
 	// Valid JSON has no line that starts like this.
 	const marker = "\n<<<<<<<"
 	if at := bytes.Index(data, []byte(marker)); at >= 0 || bytes.HasPrefix(data, []byte(marker[1:])) {
@@ -81,16 +83,16 @@ func NotebookParse(name string, data []byte) (*NotebookFile, error) {
 		return nil, fmt.Errorf("%s has a merge conflict at line %d; resolve it in a text editor", name, line)
 	}
 
-	var file NotebookFile
+	var file Notebook
 	if err := json.Unmarshal(bytes.TrimPrefix(data, []byte("\uFEFF")), &file); err != nil {
 		return nil, fmt.Errorf("%s is not a Jupyter notebook, which is JSON in UTF-8: %w", name, err)
 	}
 	return &file, nil
 }
 
-// NotebookDigest covers the code and what the test expects of it. Prose, execution counts and
+// Digest covers the code and what the test expects of it. Prose, execution counts and
 // ignored output do not affect it. It is stored in tests, so later releases must recognize it.
-func NotebookDigest(file *NotebookFile) string {
+func Digest(file *Notebook) string {
 	h := sha256.New()
 	for _, c := range file.Cells {
 		if !c.HasCode() {
@@ -99,7 +101,7 @@ func NotebookDigest(file *NotebookFile) string {
 		s := c.Expected()
 		flags := []bool{s.Skipped, s.Excluded, s.Raises, s.Failed, s.Interrupted, s.Ignored == ""}
 		for _, text := range []string{c.Text(), s.Stdout, s.Stderr} {
-			notebookWriteQuoted(h, text)
+			writeQuoted(h, text)
 			fmt.Fprint(h, " ")
 		}
 		fmt.Fprintf(h, "%q %v\n", s.Displays, flags)
@@ -110,8 +112,8 @@ func NotebookDigest(file *NotebookFile) string {
 	return fmt.Sprintf("%.8x", h.Sum(nil))
 }
 
-// notebookWriteQuoted writes text as the verb %q does, without holding a copy of all of it.
-func notebookWriteQuoted(w io.Writer, text string) {
+// writeQuoted writes text as the verb %q does, without holding a copy of all of it.
+func writeQuoted(w io.Writer, text string) {
 	fmt.Fprint(w, `"`)
 	var quoted []byte
 	for line := range strings.Lines(text) {
@@ -121,42 +123,42 @@ func notebookWriteQuoted(w io.Writer, text string) {
 	fmt.Fprint(w, `"`)
 }
 
-// NotebookNoOutputs explains why a notebook without outputs does not match its test.
-const NotebookNoOutputs = "it has no saved outputs, so if they were cleared or stripped, " +
+// NoOutputs explains why a notebook without outputs does not match its test.
+const NoOutputs = "it has no saved outputs, so if they were cleared or stripped, " +
 	"as by nbstripout, first run all cells and commit it with its outputs"
 
 // HasOutputs reports whether any cell has a saved output.
-func (f *NotebookFile) HasOutputs() bool {
-	return slices.ContainsFunc(f.Cells, func(c NotebookFileCell) bool { return len(c.Outputs) > 0 })
+func (f *Notebook) HasOutputs() bool {
+	return slices.ContainsFunc(f.Cells, func(c Cell) bool { return len(c.Outputs) > 0 })
 }
 
 // ClearOutputs makes it as if no cell had been run.
-func (f *NotebookFile) ClearOutputs() {
+func (f *Notebook) ClearOutputs() {
 	for i := range f.Cells {
 		f.Cells[i].Count = nil
 		f.Cells[i].Outputs = nil
 	}
 }
 
-// outputs returns the saved output of each code cell, by its number.
-func (f *NotebookFile) outputs() map[int]NotebookOutput {
-	outputs := map[int]NotebookOutput{}
+// Outputs returns the saved output of each code cell, by its number.
+func (f *Notebook) Outputs() map[int]Output {
+	outputs := map[int]Output{}
 	for _, c := range f.Cells {
 		if c.HasCode() {
-			outputs[len(outputs)+1] = c.Stored().NotebookOutput
+			outputs[len(outputs)+1] = c.Stored().Output
 		}
 	}
 	return outputs
 }
 
 // Text returns the cell's source, with Unix line endings and no byte order mark.
-func (c NotebookFileCell) Text() string {
+func (c Cell) Text() string {
 	return strings.ReplaceAll(strings.TrimPrefix(string(c.Source), "\uFEFF"), "\r\n", "\n")
 }
 
 // plainText is Text, without Go's block comments, and without the prefix that makes a command a
 // comment.
-func (c NotebookFileCell) plainText() string {
+func (c Cell) plainText() string {
 	text := c.Text()
 	if words, _ := cells.CellMagic(text); words == nil && strings.Contains(text, "/*") {
 		code := cells.Split(text).Code
@@ -172,12 +174,12 @@ func (c NotebookFileCell) plainText() string {
 }
 
 // HasCode reports whether "Run all" gives the cell a number.
-func (c NotebookFileCell) HasCode() bool {
+func (c Cell) HasCode() bool {
 	return c.Type == "code" && strings.TrimSpace(c.Text()) != ""
 }
 
 // HasError reports whether the cell was saved with an error whose message ends with suffix.
-func (c NotebookFileCell) HasError(suffix string) bool {
+func (c Cell) HasError(suffix string) bool {
 	for _, o := range c.Outputs {
 		if o.Type == "error" && strings.HasSuffix(o.Evalue, suffix) {
 			return true
@@ -186,9 +188,9 @@ func (c NotebookFileCell) HasError(suffix string) bool {
 	return false
 }
 
-// NotebookSaved is the saved outcome of a cell, and the rules for comparing it.
-type NotebookSaved struct {
-	NotebookOutput
+// Saved is the saved outcome of a cell, and the rules for comparing it.
+type Saved struct {
+	Output
 	RichOnly    []string // the media types of rich output that has no text version
 	Transient   bool     // it has a progress line or the warning of lab.Dir, which are not among RichOnly
 	Failed      bool
@@ -209,18 +211,18 @@ type NotebookSaved struct {
 	Err         error    // about an invalid pattern or output
 }
 
-// NotebookNeverRun is a value of NotebookSaved.Ignored.
-const NotebookNeverRun = "the notebook stores none, since the cell has not been run"
+// NeverRun is a value of Saved.Ignored.
+const NeverRun = "the notebook stores none, since the cell has not been run"
 
-var notebookInterruption = regexp.MustCompile(`\^C\n(signal: |exit status )`)
+var interruption = regexp.MustCompile(`\^C\n(signal: |exit status )`)
 
-// notebookTransient matches the HTML of a progress line that has ended, and that of every release's
+// transient matches the HTML of a progress line that has ended, and that of every release's
 // warning about a cell that has run before.
-var notebookTransient = regexp.MustCompile(
+var transient = regexp.MustCompile(
 	`^(<div id="progress_\w+"></div>)?$|has run before, and continues from the files it left\.`)
 
 // Stream returns what the cell printed to stdout or to stderr.
-func (c NotebookFileCell) Stream(name string) string {
+func (c Cell) Stream(name string) string {
 	var pieces []string
 	for _, o := range c.Outputs {
 		if o.Name == name {
@@ -232,8 +234,8 @@ func (c NotebookFileCell) Stream(name string) string {
 
 // Stored returns the cell's outputs, before any rule is applied. Markdown is its own text version,
 // unless the cell ignores rich output.
-func (c NotebookFileCell) Stored() (s NotebookSaved) {
-	var rules NotebookSaved
+func (c Cell) Stored() (s Saved) {
+	var rules Saved
 	rules.readRules(c.plainText(), nil)
 
 	for _, o := range c.Outputs {
@@ -241,17 +243,17 @@ func (c NotebookFileCell) Stored() (s NotebookSaved) {
 		if len(o.Data) == 1 && !hasText && !rules.IgnoresRich {
 			plain, hasText = o.Data["text/markdown"]
 		}
-		var html NotebookString
+		var html String
 		switch {
-		case o.Metadata[NotebookVerdictKey] != nil:
+		case o.Metadata[VerdictKey] != nil:
 		case o.Type == "error":
 			s.Failed = true
 		case o.Name == "stdout" || o.Name == "stderr":
 		case hasText:
-			var text NotebookString
+			var text String
 			s.Err = cmp.Or(s.Err, json.Unmarshal(plain, &text))
 			s.Displays = append(s.Displays, string(text))
-		case json.Unmarshal(o.Data["text/html"], &html) == nil && notebookTransient.MatchString(string(html)):
+		case json.Unmarshal(o.Data["text/html"], &html) == nil && transient.MatchString(string(html)):
 			s.Transient = true
 		default:
 			s.RichOnly = slices.AppendSeq(s.RichOnly, maps.Keys(o.Data))
@@ -259,26 +261,26 @@ func (c NotebookFileCell) Stored() (s NotebookSaved) {
 	}
 
 	s.Stdout = c.Stream("stdout")
-	s.Stderr = notebookReplace(notebookOtherMessage, c.Stream("stderr"), "")
+	s.Stderr = replaceAll(otherMessage, c.Stream("stderr"), "")
 	s.Pieces = append(c.pieces("stdout"), c.pieces("stderr")...)
 	slices.Sort(s.RichOnly)
 	s.RichOnly = slices.Compact(s.RichOnly)
-	s.Interrupted = notebookInterruption.MatchString(NotebookText(s.Stderr))
+	s.Interrupted = interruption.MatchString(Text(s.Stderr))
 	return s
 }
 
 // Expected returns the cell's outputs without what the test does not compare.
-func (c NotebookFileCell) Expected() NotebookSaved {
+func (c Cell) Expected() Saved {
 	s := c.Stored()
 	varies := s.readRules(c.plainText(), c.Metadata.Tags)
-	commands, hasGo := notebookCommands(c.Text())
+	commands, hasGo := commandKinds(c.Text())
 	for _, command := range commands {
 		s.RemoveMessages(command)
 	}
 
 	switch {
 	case s.Skipped:
-		return NotebookSaved{Skipped: true, Excluded: s.Excluded, Ignored: "the cell is skipped"}
+		return Saved{Skipped: true, Excluded: s.Excluded, Ignored: "the cell is skipped"}
 	case s.Failed && !s.Raises:
 		s.Ignored = "the cell failed in the kernel"
 	case s.Interrupted:
@@ -288,62 +290,62 @@ func (c NotebookFileCell) Expected() NotebookSaved {
 	case slices.Contains(commands, "%test"):
 		s.Ignored = "assertions decide a %test cell"
 		if s.Failed {
-			s.PassedTests, s.FailedTests = notebookSavedVerdicts(s.Stdout, !varies)
+			s.PassedTests, s.FailedTests = SavedVerdicts(s.Stdout, !varies)
 		}
 	case varies:
 		s.Ignored = "it varies"
 	case c.Count == nil && len(c.Outputs) == 0:
-		s.Ignored = NotebookNeverRun
+		s.Ignored = NeverRun
 	}
 	if s.Ignored != "" {
-		s.NotebookOutput = NotebookOutput{}
+		s.Output = Output{}
 		s.RichOnly = nil
 		s.Transient = false
 	}
 
-	s.NotebookOutput = s.normalize(s.Failed).mask(s.Patterns)
+	s.Output = s.normalize(s.Failed).mask(s.Patterns)
 	tidy := func(text string) string {
 		if !s.AnyOrder {
 			return strings.TrimRight(text, "\n")
 		}
-		return strings.Join(notebookLines(text, true), "\n")
+		return strings.Join(splitLines(text, true), "\n")
 	}
 	s.Stdout = tidy(s.Stdout)
 	s.Stderr = tidy(s.Stderr)
 	if s.AnyOrder {
-		s.Displays = notebookLines(strings.Join(s.Displays, "\n"), true)
+		s.Displays = splitLines(strings.Join(s.Displays, "\n"), true)
 	}
 	return s
 }
 
 var (
-	// notebookToken matches a string or a comment, in Go or in a shell.
-	notebookToken = regexp.MustCompile(`(?m)"(?:\\.|[^"\\\n])*"|'[^'\n]*'|\x60[^\x60]*\x60|` +
+	// stringOrComment matches a string or a comment, in Go or in a shell.
+	stringOrComment = regexp.MustCompile(`(?m)"(?:\\.|[^"\\\n])*"|'[^'\n]*'|\x60[^\x60]*\x60|` +
 		`(?:^|[ \t])/\*\s(?s:.*?)\*/|(?:^!?|[ \t;])(?://|#)(.*)`)
 
-	notebookRule        = regexp.MustCompile(`(?i)^\s*test:\s*(.*?)\s*$`)
-	notebookVariesRule  = regexp.MustCompile(`(?i)^output varies\b`)
-	notebookPatternRule = regexp.MustCompile(`(?i)^ignore pattern\s+`)
-	// notebookSkipRule accepts a reason, but not a sentence such as "Test: skip duplicates".
-	notebookSkipRule = regexp.MustCompile(`^\s*(test: ?skip\s|(?i:test: ?skip)(\s*$|[.,;:!]|\s+[^\w\s]))`)
+	ruleComment = regexp.MustCompile(`(?i)^\s*test:\s*(.*?)\s*$`)
+	variesRule  = regexp.MustCompile(`(?i)^output varies\b`)
+	patternRule = regexp.MustCompile(`(?i)^ignore pattern\s+`)
+	// skipRule accepts a reason, but not a sentence such as "Test: skip duplicates".
+	skipRule = regexp.MustCompile(`^\s*(test: ?skip\s|(?i:test: ?skip)(\s*$|[.,;:!]|\s+[^\w\s]))`)
 )
 
 // readRules reads the tags and the comments that start with "test:".
-func (s *NotebookSaved) readRules(text string, tags []string) (varies bool) {
+func (s *Saved) readRules(text string, tags []string) (varies bool) {
 	s.Excluded = slices.Contains(tags, "skip-execution")
 	s.Skipped = s.Excluded || slices.Contains(tags, "skip-test")
 	s.Raises = slices.Contains(tags, "raises-exception")
 	varies = slices.Contains(tags, "output-varies")
 
-	for _, token := range notebookToken.FindAllStringSubmatch(text, -1) {
-		match := notebookRule.FindStringSubmatch(token[1])
+	for _, token := range stringOrComment.FindAllStringSubmatch(text, -1) {
+		match := ruleComment.FindStringSubmatch(token[1])
 		if match == nil {
 			continue
 		}
 		switch rule := match[1]; {
-		case notebookSkipRule.MatchString(token[1]):
+		case skipRule.MatchString(token[1]):
 			s.Skipped = true
-		case notebookVariesRule.MatchString(rule):
+		case variesRule.MatchString(rule):
 			varies = true
 		case strings.EqualFold(rule, "ignore order"):
 			s.AnyOrder = true
@@ -353,8 +355,8 @@ func (s *NotebookSaved) readRules(text string, tags []string) (varies bool) {
 			s.InPlace = true
 		case strings.HasPrefix(rule, "copy "):
 			s.Copies = append(s.Copies, strings.TrimSpace(rule[len("copy "):]))
-		case notebookPatternRule.MatchString(rule):
-			pattern := notebookPatternRule.ReplaceAllString(rule, "")
+		case patternRule.MatchString(rule):
+			pattern := patternRule.ReplaceAllString(rule, "")
 			if _, err := regexp.Compile(pattern); err != nil {
 				s.Err = fmt.Errorf("test: %s: %w", rule, err)
 				continue
@@ -367,9 +369,9 @@ func (s *NotebookSaved) readRules(text string, tags []string) (varies bool) {
 	return varies
 }
 
-// NotebookCode returns Go code or a shell script without its comments.
-func NotebookCode(text string) string {
-	return notebookToken.ReplaceAllStringFunc(text, func(token string) string {
+// Code returns Go code or a shell script without its comments.
+func Code(text string) string {
+	return stringOrComment.ReplaceAllStringFunc(text, func(token string) string {
 		if strings.ContainsAny(token[:1], "\"'`") {
 			return token
 		}
@@ -378,20 +380,20 @@ func NotebookCode(text string) string {
 }
 
 var (
-	notebookEcho        = regexp.MustCompile(`\b(echo|printf)\s("[^"$]*"|'[^']*'|[^"';&|$\n])*`)
-	notebookTestCommand = regexp.MustCompile(`\b(notebook|go)[ \t]+test\b`)
+	echo        = regexp.MustCompile(`\b(echo|printf)\s("[^"$]*"|'[^']*'|[^"';&|$\n])*`)
+	testCommand = regexp.MustCompile(`\b(notebook|go)[ \t]+test\b`)
 )
 
-// NotebookStartsTest reports whether a script would generate or run the test from within it.
-func NotebookStartsTest(script string) bool {
-	return notebookTestCommand.MatchString(notebookEcho.ReplaceAllString(NotebookCode(script), ""))
+// StartsTest reports whether a script would generate or run the test from within it.
+func StartsTest(script string) bool {
+	return testCommand.MatchString(echo.ReplaceAllString(Code(script), ""))
 }
 
-// notebookCommands returns the kinds of commands in a cell: a name such as "%env", "!*" for a shell
+// commandKinds returns the kinds of commands in a cell: a name such as "%env", "!*" for a shell
 // command in the kernel's module, or "!test" for one that starts a test. Comments are not Go here.
-func notebookCommands(text string) (commands []string, hasGo bool) {
+func commandKinds(text string) (commands []string, hasGo bool) {
 	if words, _ := cells.CellMagic(text); words != nil {
-		if words[0] != "%%writefile" && NotebookStartsTest(text) {
+		if words[0] != "%%writefile" && StartsTest(text) {
 			return []string{"!test"}, false
 		}
 		return nil, false
@@ -403,36 +405,36 @@ func notebookCommands(text string) (commands []string, hasGo bool) {
 		switch name, _ := c.Magic(); {
 		case c.Text[0] == '%':
 			commands = append(commands, "%"+name)
-		case NotebookStartsTest(c.Text):
+		case StartsTest(c.Text):
 			commands = append(commands, "!test")
 		case strings.HasPrefix(strings.TrimSpace(c.Text[1:]), "*"):
 			commands = append(commands, "!*")
 		}
 	}
-	return commands, strings.TrimSpace(NotebookCode(strings.Join(source.Lines, "\n"))) != ""
+	return commands, strings.TrimSpace(Code(strings.Join(source.Lines, "\n"))) != ""
 }
 
 var (
-	// notebookMessages are what commands print in the kernel, but not in a test.
-	notebookMessages = map[string]*regexp.Regexp{
+	// commandMessages are what commands print in the kernel, but not in a test.
+	commandMessages = map[string]*regexp.Regexp{
 		"%env":       regexp.MustCompile(`Set: .*="(.*)"\n`),
 		"%cd":        regexp.MustCompile(`(Changed directory to|Current directory:) ".*"\n`),
 		"%goflags":   regexp.MustCompile(`%goflags=\[.*\]\n`),
 		"%reset":     regexp.MustCompile(`\* State reset: all memorized declarations discarded\.\n`),
-		"%rm":        notebookRemoval,
-		"%remove":    notebookRemoval,
+		"%rm":        removal,
+		"%remove":    removal,
 		"%goworkfix": regexp.MustCompile(`(?m)^\t- .*[Rr]eplace rule for module .*\n`),
 		"!*":         regexp.MustCompile(`(?m)^go: .*\n(\tgo .*\n)*`),
 		"!test":      regexp.MustCompile(`(?m)^((ok|\?) +\t|note: .*\.ipynb: |wrote .*-test/;|.*-test/ is up to date).*\n`),
 	}
-	notebookRemoval      = regexp.MustCompile(`\. (removed (import|const|type|var|func) .*|key ".*" not found in any definition, not removed)\n`)
-	notebookOtherMessage = regexp.MustCompile(`"%\S*" unknown or not implemented yet\.|Cell contents (written|appended) to ".*"\.\n`)
+	removal      = regexp.MustCompile(`\. (removed (import|const|type|var|func) .*|key ".*" not found in any definition, not removed)\n`)
+	otherMessage = regexp.MustCompile(`"%\S*" unknown or not implemented yet\.|Cell contents (written|appended) to ".*"\.\n`)
 )
 
 // RemoveMessages removes the kernel's messages about a command.
-func (s *NotebookSaved) RemoveMessages(command string) {
-	if message := notebookMessages[command]; message != nil {
-		s.Stdout = notebookReplace(message, s.Stdout, "")
-		s.Stderr = notebookReplace(message, s.Stderr, "")
+func (s *Saved) RemoveMessages(command string) {
+	if message := commandMessages[command]; message != nil {
+		s.Stdout = replaceAll(message, s.Stdout, "")
+		s.Stderr = replaceAll(message, s.Stderr, "")
 	}
 }

@@ -1,4 +1,4 @@
-package runner
+package expect
 
 import (
 	"strings"
@@ -8,7 +8,7 @@ import (
 )
 
 func TestDifference(t *testing.T) {
-	stored := NotebookOutput{Stdout: "a\n\nb", Displays: []string{"one", "two"}}
+	stored := Output{Stdout: "a\n\nb", Displays: []string{"one", "two"}}
 	for stdout, want := range map[string]string{
 		"one\na\n\ntwo\nb\n\n":   "",
 		"x\ra\r\n\nbone\ntwo\n":  "",
@@ -17,7 +17,7 @@ func TestDifference(t *testing.T) {
 		"one\ntwo\na":            "got: nothing",
 		"one\ntwo\na\n\nb\nmore": "want: nothing",
 	} {
-		got := stored.difference(NotebookOutput{Stdout: stdout}.normalize(false), false)
+		got := stored.difference(Output{Stdout: stdout}.normalize(false), false)
 		assert.Contains(t, got, want, stdout)
 		assert.Equal(t, want == "", got == "", stdout)
 	}
@@ -31,17 +31,17 @@ func TestChangedPictureShowsItsFirstDifferentLine(t *testing.T) {
 		{picture, "broker 2  0:a\n", "", "line 2 of a picture.*\n got: .high watermark 1"},
 		{"total 17", "17", "42", "line 1 of a picture.*\n got: .total 42.\nwant: .total 17"},
 	} {
-		stored := NotebookOutput{Stdout: "before\nafter", Displays: []string{c.saved}}
+		stored := Output{Stdout: "before\nafter", Displays: []string{c.saved}}
 		printed := "before\n" + strings.ReplaceAll(c.saved, c.old, c.now) + "\nafter\n"
-		assert.Regexp(t, c.want, stored.difference(NotebookOutput{Stdout: printed}, false))
+		assert.Regexp(t, c.want, stored.difference(Output{Stdout: printed}, false))
 	}
 }
 
 func TestSplitCharacter(t *testing.T) {
 	const stored = "a\uFFFD\uFFFD\uFFFDb\naあ"
 	for _, anyOrder := range []bool{false, true} {
-		assert.Empty(t, notebookDiff("", stored, "a─b\naあ", anyOrder, notebookSameLine))
-		assert.NotEmpty(t, notebookDiff("", stored, "axyzb\naあ", anyOrder, notebookSameLine))
+		assert.Empty(t, diffLines("", stored, "a─b\naあ", anyOrder, sameLine))
+		assert.NotEmpty(t, diffLines("", stored, "axyzb\naあ", anyOrder, sameLine))
 	}
 }
 
@@ -53,8 +53,8 @@ func TestScratchDirectoriesMatch(t *testing.T) {
 		"/mnt/logbook/scratch",
 	} {
 		matches := func(saved, now string) bool {
-			want := NotebookOutput{Stderr: strings.ReplaceAll(saved, "@", root)}
-			got := NotebookOutput{Stderr: strings.ReplaceAll(now, "@", lab)}
+			want := Output{Stderr: strings.ReplaceAll(saved, "@", root)}
+			got := Output{Stderr: strings.ReplaceAll(now, "@", lab)}
 			return want.difference(got.withLabOf(want, lab), false) == ""
 		}
 		for _, text := range []string{

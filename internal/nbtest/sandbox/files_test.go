@@ -1,4 +1,4 @@
-package runner
+package sandbox
 
 import (
 	"io/fs"
@@ -20,11 +20,11 @@ func TestFilesThatChangeDuringTheCopy(t *testing.T) {
 	}
 	require.NoError(t, os.Mkdir(dir+"/d/file", 0o755))
 
-	f, err := newNotebookFiles(t.TempDir(), plan)
+	f, err := newFiles(t.TempDir(), plan)
 	require.NoError(t, err)
-	assert.FileExists(t, f.root+f.dir+"/d/grows")
-	assert.NoFileExists(t, f.root+f.dir+"/d/new", "a link would split the directory")
-	assert.Empty(t, f.advice(nil, ""))
+	assert.FileExists(t, f.Root+f.Dir+"/d/grows")
+	assert.NoFileExists(t, f.Root+f.Dir+"/d/new", "a link would split the directory")
+	assert.Empty(t, f.Advice(nil, ""))
 }
 
 func TestUnreadableFiles(t *testing.T) {
@@ -36,28 +36,28 @@ func TestUnreadableFiles(t *testing.T) {
 	require.NoError(t, os.Chmod(dir+"/d/dir", 0))
 	defer os.Chmod(dir+"/d/dir", 0o755)
 
-	f, err := newNotebookFiles(t.TempDir(), makePlan(t, dir, "", ""))
+	f, err := newFiles(t.TempDir(), makePlan(t, dir, "", ""))
 	require.NoError(t, err)
 	for _, name := range []string{"/d/file", "/d/dir/a"} {
-		_, err := os.ReadFile(f.root + f.dir + name)
+		_, err := os.ReadFile(f.Root + f.Dir + name)
 		assert.ErrorIs(t, err, fs.ErrPermission)
 	}
-	require.NoError(t, os.Remove(f.root+f.dir+"/d/a"))
+	require.NoError(t, os.Remove(f.Root+f.Dir+"/d/a"))
 	assert.FileExists(t, dir+"/d/a")
 }
 
 func TestAdviceNamesOnlyWhatTheRunChanged(t *testing.T) {
 	dir := makeModule(t, "d/input d/output")
-	f, err := newNotebookFiles(t.TempDir(), makePlan(t, dir, "", ""))
+	f, err := newFiles(t.TempDir(), makePlan(t, dir, "", ""))
 	require.NoError(t, err)
 	named := []string{"d", "d/input", "n*", "result"}
 
 	require.NoError(t, os.WriteFile(dir+"/d/input", []byte("by another program"), 0o644))
-	assert.Empty(t, f.advice(named, ""))
+	assert.Empty(t, f.Advice(named, ""))
 
-	require.NoError(t, os.WriteFile(f.root+f.dir+"/result", nil, 0o644))
-	assert.Contains(t, f.advice(named, ""), "left in: result\n")
+	require.NoError(t, os.WriteFile(f.Root+f.Dir+"/result", nil, 0o644))
+	assert.Contains(t, f.Advice(named, ""), "left in: result\n")
 
-	require.NoError(t, os.WriteFile(f.root+f.dir+"/d/output", []byte("more"), 0o644))
-	assert.Contains(t, f.advice(named, ""), "started with: d/output\n")
+	require.NoError(t, os.WriteFile(f.Root+f.Dir+"/d/output", []byte("more"), 0o644))
+	assert.Contains(t, f.Advice(named, ""), "started with: d/output\n")
 }
