@@ -59,8 +59,6 @@ type trial struct {
 // Grade grades the submissions at some paths against the teacher's notebook, on all cores. A path
 // is a notebook or a student's directory; a single directory may also hold the whole class. It calls
 // progress, from one goroutine at a time, with the number of submissions that are done.
-//
-// It changes the working directory and the environment until it returns.
 func Grade(
 	ctx context.Context, teacher string, paths []string, progress func(done, total int),
 ) (Report, error) {
@@ -147,7 +145,7 @@ func (a *Assignment) noExerciseError() error {
 }
 
 // CheckHandout returns an error unless every check builds without the solutions, and no exercise
-// passes. If there are checks, it changes the working directory and the environment until it returns.
+// passes.
 func (a *Assignment) CheckHandout(ctx context.Context) error {
 	if a.checks == nil {
 		return nil
@@ -424,7 +422,7 @@ func (g *grader) runPreparation(ctx context.Context, run *nbtest.Run, c *Cell) {
 func (g *grader) tryCheck(ctx context.Context, run *nbtest.Run, k *check, p *program) (trial, error) {
 	executable, err := g.build(ctx, p)
 	if err != nil || executable == "" {
-		return trial{status: Failing, errors: p.errors, isLate: slices.ContainsFunc(p.errors, isSlowBuild)}, err
+		return trial{status: Failing, errors: p.errors, isLate: slices.ContainsFunc(p.errors, timedOut.MatchString)}, err
 	}
 	defer os.RemoveAll(filepath.Dir(executable))
 
@@ -444,13 +442,9 @@ func (g *grader) tryCheck(ctx context.Context, run *nbtest.Run, k *check, p *pro
 	return t, ctx.Err()
 }
 
-// timedOut matches the reason of package lab for a check that has taken too long, and that of a
-// check with a deadline of its own.
-var timedOut = regexp.MustCompile(`(?i)timed out|timeout|deadline exceeded`)
-
-const slowBuild = "the build did not end within"
-
-func isSlowBuild(message string) bool { return strings.HasPrefix(message, slowBuild) }
+// timedOut matches the reasons that a busy machine can cause: the limit of package lab, a check's
+// own deadline, a slow build, and a process that the system has killed for lack of memory.
+var timedOut = regexp.MustCompile(`(?i)timed out|timeout|deadline exceeded|did not end within|signal: killed`)
 
 // unfinished is the reason that package lab records before a check starts.
 const unfinished = "the check did not finish"
@@ -486,18 +480,16 @@ func (g *grader) build(ctx context.Context, p *program) (string, error) {
 	if g.expected != nil {
 		limit = buildLimit
 	}
-	tooSlow := fmt.Errorf("%s %v", slowBuild, limit)
+	tooSlow := fmt.Errorf("the build did not end within %v", limit)
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, tooSlow)
 	defer cancel()
 
 	for range maxBuilds {
-		code, err := p.code(g.lastLine)
-		if err != nil {
-			p.errors = append(p.errors, err.Error())
-			return "", nil
+		var executable string
+		code, err := p.code(ctx, g.workspace, g.lastLine)
+		if err == nil {
+			executable, err = g.workspace.Build(ctx, p.cell.number, code)
 		}
-
-		executable, err := g.workspace.Build(ctx, p.cell.number, code)
 		if errors.Is(err, tooSlow) {
 			p.errors = append(p.errors, err.Error())
 			return "", nil

@@ -2,6 +2,7 @@ package grading
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"go/token"
 	"go/types"
@@ -116,11 +117,11 @@ func (p *program) takeAll() {
 
 // code returns the program's file without its package clause. Its main function ends by printing
 // a line to standard error, by which a caller knows that no answer has ended the process.
-func (p *program) code(lastLine string) (string, error) {
+func (p *program) code(ctx context.Context, w *nbtest.Workspace, lastLine string) (string, error) {
 	p.takeAll()
 	above, below := p.teachersCode()
 	below += p.main(lastLine)
-	imports, err := nbtest.FixImports(p.scope.imports, above+below+placeholders(p.answers))
+	imports, err := w.FixImports(ctx, p.scope.imports, above+below+placeholders(p.answers))
 	if err != nil {
 		return "", err
 	}
@@ -131,7 +132,7 @@ func (p *program) code(lastLine string) (string, error) {
 			renamed[key] = key + "_student"
 		}
 	}
-	ownImports, err := p.studentImports()
+	ownImports, err := p.studentImports(ctx, w)
 	if err != nil {
 		return "", err
 	}
@@ -175,7 +176,7 @@ func (p *program) collides(name string, imports []cells.Import) bool {
 
 // studentImports returns what the student's side needs, among its own imports or as the kernel
 // would add them.
-func (p *program) studentImports() ([]cells.Import, error) {
+func (p *program) studentImports(ctx context.Context, w *nbtest.Workspace) ([]cells.Import, error) {
 	given := withImports(p.student.handout.imports, p.student.own.imports)
 	given = slices.DeleteFunc(given, func(i cells.Import) bool { return slices.Contains(p.rejectedImports, i) })
 
@@ -185,7 +186,7 @@ func (p *program) studentImports() ([]cells.Import, error) {
 			shared[key] = true
 		}
 	}
-	return nbtest.FixImports(given, render("answer", p.taken, nil)+placeholders(shared))
+	return w.FixImports(ctx, given, render("answer", p.taken, nil)+placeholders(shared))
 }
 
 // placeholders declares the names of the other side, which goimports would take for packages.

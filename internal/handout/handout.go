@@ -39,7 +39,7 @@ type Copy struct {
 // other file, since any could be a solution. It replaces only unedited copies of its own, and
 // writes nothing unless it can copy every notebook.
 //
-// It runs the notebooks' checks, and changes the working directory and the environment meanwhile.
+// It runs the notebooks' checks.
 func Write(ctx context.Context, in, out string) (Result, error) {
 	info, err := os.Stat(in)
 	if err != nil {

@@ -93,7 +93,7 @@ func TestOnlyTheTestsOwnLogsTakeCommits(t *testing.T) {
 
 	writeNotebook(t, "n.ipynb", notebook...)
 	write(t, "n.ipynb")
-	verdicts, out := goTest("-timeout=2m", "./n-test")
+	verdicts, out := goTest(".", "-timeout=2m", "./n-test")
 	assert.Equal(t, want, verdicts, out)
 	assert.Equal(t, 18, strings.Count(out, "failed: a commit was refused"), out)
 	for _, outside := range []string{native, directory} {

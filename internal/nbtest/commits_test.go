@@ -49,7 +49,7 @@ func TestACellThatWouldCommitOutsideDoesNotRun(t *testing.T) {
 		ran("!wc -l export.sh > /dev/null # not: kcat -G export orders", ""),
 	)
 	write(t, "n.ipynb")
-	verdicts, out := goTest("./n-test")
+	verdicts, out := goTest(".", "./n-test")
 	assert.Equal(t, map[string]string{
 		"TestCell1": "FAIL", "TestCell2": "FAIL", "TestCell4": "FAIL", "TestCell5": "SKIP",
 		"TestCell6": "PASS",

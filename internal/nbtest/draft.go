@@ -14,8 +14,7 @@ type Draft struct {
 // acceptedCode holds the code that the compiler or vet has accepted, after the name of the check.
 type acceptedCode map[string]bool
 
-// StartDraft starts the checks. They change the working directory and the environment until Wait
-// or Stop returns.
+// StartDraft starts the checks.
 func StartDraft(ctx context.Context, path string) *Draft {
 	ctx, cancel := context.WithCancel(ctx)
 	d := &Draft{path: path, cancel: cancel, done: make(chan struct{}), accepted: acceptedCode{}}

@@ -14,13 +14,10 @@ func TestStoppedDraftLeavesNothing(t *testing.T) {
 	writeNotebook(t, "notes/n.ipynb", ran("%%\nfmt.Println(1)", "1\n"))
 	temporary := t.TempDir()
 	t.Setenv("TMPDIR", temporary)
-	goflags := os.Getenv("GOFLAGS")
 
 	StartDraft(t.Context(), "notes/n.ipynb").Stop()
 
-	assert.FileExists(t, "notes/n.ipynb", "the working directory is restored")
 	assert.NoDirExists(t, "notes/n-test")
-	assert.Equal(t, goflags, os.Getenv("GOFLAGS"))
 	left, err := os.ReadDir(temporary)
 	require.NoError(t, err)
 	assert.Empty(t, left)

@@ -31,7 +31,7 @@ func TestOnlyTheGraderFailsAnExercise(t *testing.T) {
 	require.Len(t, notes, 1)
 	assert.Contains(t, notes[0], "cell 1 fails its test: its exercise is FAILING")
 
-	verdicts, out := goTest("./n-test")
+	verdicts, out := goTest(".", "./n-test")
 	assert.Equal(t, map[string]string{
 		"TestCell1": "FAIL", "TestCell2": "FAIL", "TestCell3": "PASS", "TestCell4": "PASS",
 		"TestCell5": "FAIL",
@@ -59,7 +59,7 @@ func TestRefusalAndWaysOut(t *testing.T) {
 		assert.Empty(t, r.Notes)
 
 		want := "PASS"
-		verdicts, out := goTest("./" + name + "-test")
+		verdicts, out := goTest(".", "./"+name+"-test")
 		if rule == "" {
 			const refusal = `(?s)not start: .* with data,.*// test: copy PATH.*// test: in place`
 			assert.Regexp(t, refusal, notes[0])
@@ -82,18 +82,18 @@ func TestRefusalAndWaysOut(t *testing.T) {
 }
 
 func TestAdviceFitsTheCell(t *testing.T) {
-	enterNewModule(t)
-	writeFile(t, "out/log", "left\n")
-	writeNotebook(t, "n.ipynb",
+	dir := newModule(t)
+	writeFile(t, dir+"/out/log", "left\n")
+	writeNotebook(t, dir+"/n.ipynb",
 		tagged("output-varies", ran("%%sh\necho >> out/log\nmkdir out", "")),
 		ran("%%sh\nmkdir out", ""),
 		ran("!mkdir out", ""),
 		tagged("output-varies", ran("%%sh\nmkdir -p out", "")),
 		ran("%%\nfmt.Print(os.Mkdir(`out`, 0o777))", "<nil>"),
 	)
-	write(t, "n.ipynb")
+	write(t, dir+"/n.ipynb")
 
-	_, out := goTest("./n-test")
+	_, out := goTest(dir, "./n-test")
 	cells := strings.Split(out, "=== RUN")[1:]
 	require.Len(t, cells, 5, out)
 	for _, script := range cells[:3] {
@@ -125,16 +125,16 @@ func TestNoteAboutAnUnrunMain(t *testing.T) {
 }
 
 func TestFailureNamesItsLine(t *testing.T) {
-	enterNewModule(t)
+	dir := newModule(t)
 	const check = "if len(os.Args) == 0 { panic(0) }\n"
-	writeNotebook(t, "n.ipynb",
+	writeNotebook(t, dir+"/n.ipynb",
 		unrun("%%\n"+check+check+"panic(1)"),
 		unrun("%test\nfunc TestA(t *testing.T) {\n"+check+"if true { t.Error(`here`) }\n}"),
 		unrun("%%\nprint()\n\n\nprint(missing)"),
 	)
-	write(t, "n.ipynb")
+	write(t, dir+"/n.ipynb")
 
-	_, out := goTest("./n-test")
+	_, out := goTest(dir, "./n-test")
 	assert.Regexp(t, `n\.ipynb#cell1:4\b`, out)
 	assert.Contains(t, out, "n.ipynb#cell2:4: here")
 	assert.Regexp(t, `n\.ipynb#cell3:5(:\d+)?: undefined: missing`, out)
@@ -166,7 +166,7 @@ func TestRules(t *testing.T) {
 	assert.NotContains(t, readFile(t, "sub/n-test/"+testFile), "\n//go:generate")
 
 	binary := t.TempDir() + "/n.test"
-	verdicts, out := goTest("-count=2", "-cover", "-o", binary, "./...")
+	verdicts, out := goTest(".", "-count=2", "-cover", "-o", binary, "./...")
 	assert.Equal(t, map[string]string{
 		"TestCell1": "PASS", "TestCell2": "FAIL", "TestCell3": "FAIL", "TestCell4": "PASS", "TestCell5": "PASS",
 		"TestCell6": "PASS", "TestCell7": "PASS", "TestCell8": "FAIL", "TestCell9": "SKIP", "TestCell10": "PASS",

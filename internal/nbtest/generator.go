@@ -92,7 +92,7 @@ func (g *generator) writeFiles() error {
 			g.notebook.position(len(g.steps), 1), solvedTest)
 	}
 	code := fmt.Sprintf("func TestMain(m *testing.M) {\n%snotebookRunMain(m, %s)\n}\n\n%s", cleanup, g.describe(), &g.code)
-	imports, err := FixImports(imports, code)
+	imports, err := g.fixImports(imports, code)
 	if err != nil {
 		return err
 	}

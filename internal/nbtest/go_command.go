@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"os/exec"
 	"regexp"
 	"slices"
@@ -18,8 +17,8 @@ import (
 
 // run runs the go command.
 func (m *module) run(env []string, args ...string) ([]byte, error) {
-	cmd := exec.CommandContext(m.ctx, "go", args...)
-	cmd.Env = append(os.Environ(), env...)
+	cmd := m.command(m.ctx, "go", args...)
+	cmd.Env = append(cmd.Env, env...)
 	cmd.Env = append(cmd.Env, "GOTMPDIR="+m.scratch) // a go command that is killed leaves its files
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr

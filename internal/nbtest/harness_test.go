@@ -13,12 +13,27 @@ import (
 	"logbook/internal/testcache"
 )
 
-// enterNewModule makes an empty module the working directory.
+func TestMain(m *testing.M) {
+	os.Setenv("GOPROXY", "off")
+	os.Setenv("GOWORK", "off")
+	m.Run()
+}
+
+const emptyModule = "module app\n\ngo " + minimumGo + "\n"
+
+// newModule returns the directory of an empty module, and makes the test parallel.
+func newModule(t *testing.T) string {
+	t.Parallel()
+	dir := t.TempDir()
+	writeFile(t, dir+"/go.mod", emptyModule)
+	return dir
+}
+
+// enterNewModule makes an empty module the working directory, for a test of relative paths or of
+// the environment.
 func enterNewModule(t *testing.T) {
 	t.Chdir(t.TempDir())
-	t.Setenv("GOPROXY", "off")
-	t.Setenv("GOWORK", "off")
-	writeFile(t, "go.mod", "module app\n\ngo "+minimumGo+"\n")
+	writeFile(t, "go.mod", emptyModule)
 }
 
 func writeFile(t *testing.T, name, text string) {
@@ -74,10 +89,10 @@ func write(t *testing.T, name string) Result {
 
 var verdictLine = regexp.MustCompile(`(?m)^--- (\w+): (\S+)`)
 
-// goTest runs go test, and returns the verdict of each test.
-func goTest(args ...string) (verdicts map[string]string, output string) {
+// goTest runs go test in dir, and returns the verdict of each test.
+func goTest(dir string, args ...string) (verdicts map[string]string, output string) {
 	testcache.DependOnCheckout()
-	out, _ := exec.Command("go", append([]string{"test", "-v"}, args...)...).CombinedOutput()
+	out, _ := exec.Command("go", append([]string{"-C", dir, "test", "-v"}, args...)...).CombinedOutput()
 	verdicts = map[string]string{}
 	for _, m := range verdictLine.FindAllStringSubmatch(string(out), -1) {
 		verdicts[m[2]] = m[1]

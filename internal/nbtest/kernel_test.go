@@ -26,7 +26,7 @@ func TestCellsBehaveAsInTheKernel(t *testing.T) {
 			enterNewModule(t)
 			writeFile(t, n.name, strings.ReplaceAll(text, `"output_type": "error"`, `"output_type": "display_data"`))
 			write(t, n.name)
-			_, out := goTest("./...")
+			_, out := goTest(".", "./...")
 			assert.NotContains(t, out, "differs from the notebook")
 			assert.NotContains(t, out, "--- SKIP")
 			for _, c := range n.cells {

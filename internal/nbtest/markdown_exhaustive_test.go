@@ -20,7 +20,7 @@ func TestMarkdownIsComparedAsText(t *testing.T) {
 		ran("var separate = fmt.Sprint()\nfunc init() {}\n%%\nshow(`602ms`)", "", shown),
 	)
 	write(t, "n.ipynb")
-	verdicts, out := goTest("./n-test")
+	verdicts, out := goTest(".", "./n-test")
 	assert.Equal(t, map[string]string{
 		"TestCell2": "PASS", "TestCell3": "FAIL", "TestCell4": "PASS", "TestCell5": "FAIL",
 		"TestCell6": "PASS",

@@ -22,6 +22,7 @@ import (
 
 // A module is the Go module that a notebook is in.
 type module struct {
+	environment
 	ctx     context.Context
 	root    string
 	goroot  string
@@ -37,35 +38,24 @@ type module struct {
 // minimumGo is the release of Go that the runner is written for.
 const minimumGo = "1.27"
 
-// enterModule makes the notebook's directory the working directory, which is how goimports learns the module. It also
-// points the go command at a copy of go.mod, to which it may add what the cells import, as it does in the kernel. The
-// function leave undoes both.
-func enterModule(ctx context.Context, n *notebook) (m *module, leave func(), err error) {
+// openModule finds the notebook's module. Its go commands use a copy of go.mod, to which they may add
+// what the cells import, as they do in the kernel.
+func openModule(ctx context.Context, n *notebook) (m *module, err error) {
 	m = &module{ctx: ctx, sources: map[string]packageSource{}, pathReaders: map[string]bool{}}
-	back, err := os.Getwd()
-	if err != nil {
-		return nil, nil, err
-	}
+	m.dir = n.dir
 	if m.scratch, err = os.MkdirTemp("", "notebook-"); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	scratch, goflags := m.scratch, os.Getenv("GOFLAGS")
-	leave = func() {
-		_ = os.Chdir(back)
-		_ = os.Setenv("GOFLAGS", goflags)
-		os.RemoveAll(scratch)
+	if err := m.read(n); err != nil {
+		m.close()
+		return nil, err
 	}
-	if err := m.enter(n); err != nil {
-		leave()
-		return nil, nil, err
-	}
-	return m, leave, nil
+	return m, nil
 }
 
-func (m *module) enter(n *notebook) error {
-	if err := os.Chdir(n.dir); err != nil {
-		return err
-	}
+func (m *module) close() { os.RemoveAll(m.scratch) }
+
+func (m *module) read(n *notebook) error {
 	var env struct{ GOMOD, GOWORK, GOFLAGS, GOROOT string }
 	out, err := m.run(nil, "env", "-json", "GOMOD", "GOWORK", "GOFLAGS", "GOROOT")
 	if err != nil {
@@ -116,7 +106,9 @@ func (m *module) enter(n *notebook) error {
 	if _, err := m.write(map[string][]byte{"copy.mod": data, "copy.sum": sums}); err != nil {
 		return err
 	}
-	return os.Setenv("GOFLAGS", fmt.Sprintf(`%s -mod=mod "-modfile=%s"`, env.GOFLAGS, filepath.Join(m.scratch, "copy.mod")))
+	modFile := filepath.Join(m.scratch, "copy.mod")
+	m.variables = []string{fmt.Sprintf(`GOFLAGS=%s -mod=mod "-modfile=%s"`, env.GOFLAGS, modFile)}
+	return nil
 }
 
 // copyRequirements returns the flags that give one go command a go.mod of its own in dir, so that

@@ -20,13 +20,13 @@ func TestAMovedFileIsNotLost(t *testing.T) {
 
 	writeNotebook(t, "plain.ipynb", ran("!mv $INBOX/a here", ""))
 	write(t, "plain.ipynb")
-	_, out := goTest("./plain-test")
+	_, out := goTest(".", "./plain-test")
 	assert.Regexp(t, `(?s)would move \S+/a into.*// test: in place.*FAIL`, out)
 	require.FileExists(t, inbox+"/a")
 
 	writeNotebook(t, "loop.ipynb", ran("!for f in $INBOX/*; do mv $f here; done", ""))
 	write(t, "loop.ipynb")
-	_, out = goTest("./loop-test")
+	_, out = goTest(".", "./loop-test")
 	match := regexp.MustCompile(`(?s)move back (\S+/here),.*FAIL`).FindStringSubmatch(out)
 	require.NotNil(t, match, out)
 	assert.Equal(t, "only copy", readFile(t, match[1]))

@@ -19,7 +19,7 @@ func TestCellInterruptedInJupyterLabDoesNotRun(t *testing.T) {
 	require.Equal(t, 3, strings.Count(notes, "fails its test: it was interrupted"), notes)
 	require.Equal(t, 5, strings.Count(notes, "its shell command was interrupted"), notes)
 
-	verdicts, out := goTest("-timeout=2m", "./...")
+	verdicts, out := goTest(".", "-timeout=2m", "./...")
 	require.Equal(t, map[string]string{
 		"TestCell1": "FAIL", "TestCell2": "FAIL", "TestCell3": "FAIL", "TestCell4": "SKIP",
 		"TestCell5": "SKIP", "TestCell6": "SKIP", "TestCell7": "SKIP", "TestCell8": "SKIP",

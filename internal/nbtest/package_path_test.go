@@ -1,7 +1,6 @@
 package nbtest
 
 import (
-	"os"
 	"testing"
 
 	"logbook/internal/cells"
@@ -21,16 +20,14 @@ func Name() string {
 )
 
 func TestSeesPackagePath(t *testing.T) {
-	enterNewModule(t)
-	writeFile(t, "caller/a.go", callerPackage)
-	writeFile(t, "trace/a.go", tracePackage)
-	writeFile(t, "plain/a.go", "package plain\nimport _ \"log\"")
-	dir, err := os.Getwd()
-	require.NoError(t, err)
+	dir := newModule(t)
+	writeFile(t, dir+"/caller/a.go", callerPackage)
+	writeFile(t, dir+"/trace/a.go", tracePackage)
+	writeFile(t, dir+"/plain/a.go", "package plain\nimport _ \"log\"")
 	n := &notebook{name: "n.ipynb", dir: dir}
-	m, leave, err := enterModule(t.Context(), n)
+	m, err := openModule(t.Context(), n)
 	require.NoError(t, err)
-	defer leave()
+	defer m.close()
 
 	for _, c := range []struct {
 		imported, code, printed string

@@ -28,13 +28,13 @@ func want(t *testing.T, want, got int) {
 }`
 
 func TestCellsThatMayReadTheKeyboard(t *testing.T) {
-	enterNewModule(t)
+	dir := newModule(t)
 	const stub = "input = strings.NewReader(`7`); "
 	test := func(name, body string) string {
 		return "%test\nfunc " + name + "(t *testing.T) { " + body + " }"
 	}
 
-	writeNotebook(t, "n.ipynb",
+	writeNotebook(t, dir+"/n.ipynb",
 		ran(inputFunctions, ""),
 		ran(test("TestVariable", stub+"want(t, 7, fromVariable())"), ""),
 		ran(test("TestVariableBroken", stub+"want(t, 8, fromVariable())"), ""),
@@ -53,10 +53,10 @@ func TestCellsThatMayReadTheKeyboard(t *testing.T) {
 			"if !lines.Scan() { t.Fail() }"), ""),
 		ran(test("TestScannerAsks", "if !lines.Scan() { t.Fail() }"), ""),
 	)
-	notes := strings.Join(write(t, "n.ipynb").Notes, "\n")
+	notes := strings.Join(write(t, dir+"/n.ipynb").Notes, "\n")
 	assert.Contains(t, notes, "cell 7 has code that can read the keyboard")
 
-	verdicts, out := goTest("./...")
+	verdicts, out := goTest(dir, "./...")
 	assert.Equal(t, map[string]string{
 		"TestVariable": "PASS", "TestPipe": "PASS",
 
@@ -71,12 +71,12 @@ func TestCellsThatMayReadTheKeyboard(t *testing.T) {
 
 // An imported package gets empty input, so reading it neither skips a cell nor hides a failure.
 func TestImportedPackageReadsEmptyInput(t *testing.T) {
-	enterNewModule(t)
-	writeFile(t, "prompt/prompt.go", `package prompt
+	dir := newModule(t)
+	writeFile(t, dir+"/prompt/prompt.go", `package prompt
 import ("fmt"; "io"; "os")
 func Ask(io.Reader) (n int) { fmt.Scan(&n); return n }
 func Size() int64 { info, _ := os.Stdin.Stat(); return info.Size() }`)
-	writeNotebook(t, "n.ipynb",
+	writeNotebook(t, dir+"/n.ipynb",
 		ran(`import "app/prompt"`, ""),
 		unrun("%test\nfunc TestUnrelated(t *testing.T) { t.Fail() }\n"+
 			"func TestAsk(t *testing.T) { if prompt.Ask(strings.NewReader(`7`)) != 7 { t.Fail() } }"),
@@ -84,9 +84,9 @@ func Size() int64 { info, _ := os.Stdin.Stat(); return info.Size() }`)
 		ran("%%\nos.WriteFile(`n.txt`, fmt.Append(nil, prompt.Ask(nil)), 0o600)", ""),
 		ran("%%\ndata, _ := os.ReadFile(`n.txt`)\nfmt.Println(string(data))", "0\n"),
 	)
-	write(t, "n.ipynb")
+	write(t, dir+"/n.ipynb")
 
-	verdicts, out := goTest("./...")
+	verdicts, out := goTest(dir, "./...")
 	assert.Equal(t, map[string]string{
 		"TestUnrelated": "FAIL", "TestAsk": "FAIL",
 		"TestCell3": "PASS", "TestCell4": "PASS", "TestCell5": "PASS",

@@ -1,6 +1,7 @@
 package nbtest
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"regexp"
@@ -21,8 +22,8 @@ type CellRun struct {
 }
 
 // PlanRerun returns a run for each cell that has code. It compiles nothing. It finds packages that
-// cells do not import from the working directory.
-func PlanRerun(path string) ([]CellRun, error) {
+// cells do not import from the working directory's module, which a workspace around it may leave out.
+func PlanRerun(ctx context.Context, path string) ([]CellRun, error) {
 	n, err := readNotebook(path)
 	if err != nil {
 		return nil, err
@@ -32,7 +33,7 @@ func PlanRerun(path string) ([]CellRun, error) {
 	}
 
 	var runs []CellRun
-	k := &kernel{notebook: n, paths: newPathFinder(n.dir), richFiles: map[string]bool{}}
+	k := newKernel(ctx, n, environment{variables: []string{"GOWORK=off"}})
 	for _, c := range n.cells {
 		s, err := k.execute(c)
 		if err != nil {

@@ -43,7 +43,7 @@ func TestPlanRerun(t *testing.T) {
 	}
 	writeNotebook(t, "n.ipynb", cells...)
 
-	runs, err := PlanRerun("n.ipynb")
+	runs, err := PlanRerun(t.Context(), "n.ipynb")
 	require.NoError(t, err)
 	require.Len(t, runs, len(cases))
 	for i, c := range cases {
@@ -54,6 +54,6 @@ func TestPlanRerun(t *testing.T) {
 	}
 
 	writeNotebook(t, "n.ipynb", ran("%%\nfor {}", "", interrupt, object{"output_type": "error"}))
-	_, err = PlanRerun("n.ipynb")
+	_, err = PlanRerun(t.Context(), "n.ipynb")
 	assert.ErrorContains(t, err, "cell 1: it was interrupted")
 }

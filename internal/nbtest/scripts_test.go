@@ -60,13 +60,13 @@ func TestScriptsRunBy(t *testing.T) {
 }
 
 func TestAScriptEmptiesOnlyACopy(t *testing.T) {
-	enterNewModule(t)
-	writeFile(t, "../inbox/monday.csv", "order,17\n")
-	writeFile(t, "fetch.sh", "cat ../inbox/*.csv && rm ../inbox/*.csv\n")
-	writeNotebook(t, "n.ipynb", ran("!sh fetch.sh", "order,17\n"))
-	write(t, "n.ipynb")
+	dir := newModule(t)
+	writeFile(t, dir+"/../inbox/monday.csv", "order,17\n")
+	writeFile(t, dir+"/fetch.sh", "cat ../inbox/*.csv && rm ../inbox/*.csv\n")
+	writeNotebook(t, dir+"/n.ipynb", ran("!sh fetch.sh", "order,17\n"))
+	write(t, dir+"/n.ipynb")
 
-	verdicts, out := goTest("./n-test")
+	verdicts, out := goTest(dir, "./n-test")
 	assert.Equal(t, map[string]string{"TestCell1": "PASS"}, verdicts, out)
-	assert.Equal(t, "order,17\n", readFile(t, "../inbox/monday.csv"))
+	assert.Equal(t, "order,17\n", readFile(t, dir+"/../inbox/monday.csv"))
 }

@@ -10,10 +10,10 @@ import (
 
 // The flags of go test reach the cells in the test's package, and those that are built separately.
 func TestFlagsReachEveryCell(t *testing.T) {
-	enterNewModule(t)
-	writeFile(t, "a/a.go", "package a\nvar Tag string\nfunc A() { print() }\nfunc B() { print() }\nfunc C() { print() }")
-	writeFile(t, "a/tag.go", "//go:build extra\npackage a\nfunc init() { Tag = `extra` }")
-	writeFile(t, "b/b.go", "package b\nimport \"fmt\"\nfunc init() { fmt.Println(`init`) }\nfunc D() { print() }")
+	dir := newModule(t)
+	writeFile(t, dir+"/a/a.go", "package a\nvar Tag string\nfunc A() { print() }\nfunc B() { print() }\nfunc C() { print() }")
+	writeFile(t, dir+"/a/tag.go", "//go:build extra\npackage a\nfunc init() { Tag = `extra` }")
+	writeFile(t, dir+"/b/b.go", "package b\nimport \"fmt\"\nfunc init() { fmt.Println(`init`) }\nfunc D() { print() }")
 	cells := []object{
 		ran("import \"app/a\"\n%%\na.A()\nfmt.Print(a.Tag)", "extra"),
 		ran("var ctx = context.Background()\n%goflags -tags own\n%%\na.B()\nfmt.Print(a.Tag)", "extra"),
@@ -22,12 +22,12 @@ func TestFlagsReachEveryCell(t *testing.T) {
 	onlySeparate := ran("import \"app/b\"\n%%\nb.D()", "init")
 
 	for file, cells := range map[string][]object{"app/a/a.go": cells, "app/b/b.go": append(cells, onlySeparate)} {
-		writeNotebook(t, "n.ipynb", cells...)
-		write(t, "n.ipynb")
-		_, out := goTest("-tags=extra", "-coverpkg=./...", "-coverprofile=profile", "./n-test")
+		writeNotebook(t, dir+"/n.ipynb", cells...)
+		write(t, dir+"/n.ipynb")
+		_, out := goTest(dir, "-tags=extra", "-coverpkg=./...", "-coverprofile=profile", "./n-test")
 		assert.Regexp(t, `\nok .*coverage: 100.0%`, out)
-		assert.Contains(t, readFile(t, "profile"), file)
-		assert.NotContains(t, readFile(t, "profile"), "cell")
+		assert.Contains(t, readFile(t, dir+"/profile"), file)
+		assert.NotContains(t, readFile(t, dir+"/profile"), "cell")
 	}
 }
 
@@ -35,18 +35,18 @@ func TestTimeoutPrintsGoroutines(t *testing.T) {
 	enterNewModule(t)
 	writeNotebook(t, "n.ipynb", tagged("raises-exception", unrun("%%\ntime.Sleep(time.Hour)")))
 	write(t, "n.ipynb")
-	_, out := goTest("-timeout=9s", "./n-test")
+	_, out := goTest(".", "-timeout=9s", "./n-test")
 	assert.Regexp(t, `(?s)cell 1 failed: it did not finish.*goroutine 1 .*n.ipynb#cell1:2`, out)
 }
 
 func TestCellsHaveThePackagePathOfTheKernel(t *testing.T) {
-	enterNewModule(t)
-	writeFile(t, "caller/a.go", callerPackage)
-	writeFile(t, "trace/a.go", tracePackage)
+	dir := newModule(t)
+	writeFile(t, dir+"/caller/a.go", callerPackage)
+	writeFile(t, dir+"/trace/a.go", tracePackage)
 	const encode = "var b bytes.Buffer\ngob.Register(Paid{})\ngob.NewEncoder(&b).Encode([]any{Paid{}})\n"
 	const source = "slog.New(slog.NewJSONHandler(&b, &slog.HandlerOptions{AddSource: true})).Info(``)\n"
 	const hasPath = "fmt.Print(strings.Contains(b.String(), `main.Paid`) || strings.Contains(b.String(), `main.main`))"
-	writeNotebook(t, "n.ipynb",
+	writeNotebook(t, dir+"/n.ipynb",
 		ran("type Paid struct{ Cents int }\n%%\n"+encode+hasPath, "true"),
 		ran("%%\nvar b bytes.Buffer\n"+source+hasPath, "true"),
 		ran("%%\nb := bytes.NewBuffer(debug.Stack())\n"+hasPath, "true"),
@@ -55,9 +55,9 @@ func TestCellsHaveThePackagePathOfTheKernel(t *testing.T) {
 		ran("import \"app/trace\"\nfunc charge() { fmt.Print(trace.Here()) }\n%%\ncharge()", "charge"),
 		ran("%%\ncharge()", "refund"),
 	)
-	write(t, "n.ipynb")
+	write(t, dir+"/n.ipynb")
 
-	verdicts, out := goTest("./n-test")
+	verdicts, out := goTest(dir, "./n-test")
 	assert.Equal(t, map[string]string{
 		"TestCell1": "PASS", "TestCell2": "PASS", "TestCell3": "PASS", "TestCell4": "PASS",
 		"TestCell5": "PASS", "TestCell6": "PASS", "TestCell7": "FAIL",
@@ -74,6 +74,6 @@ func TestSavedDeadlockDoesNotHang(t *testing.T) {
 	)
 	write(t, "n.ipynb")
 
-	verdicts, out := goTest("-timeout=2m", "./n-test")
+	verdicts, out := goTest(".", "-timeout=2m", "./n-test")
 	assert.Equal(t, map[string]string{"TestCell1": "PASS", "TestCell2": "PASS"}, verdicts, out)
 }

@@ -18,7 +18,7 @@ func solve(t *testing.T, cells ...object) (passed bool, exercises []string, out 
 	_, err := WriteKind(t.Context(), "n.ipynb", Solved)
 	require.NoError(t, err)
 
-	_, out = goTest("./n-test")
+	_, out = goTest(".", "./n-test")
 	for _, match := range listedExercise.FindAllStringSubmatch(out, -1) {
 		exercises = append(exercises, match[2]+" "+match[1])
 	}

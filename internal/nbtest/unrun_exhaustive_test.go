@@ -10,7 +10,7 @@ import (
 )
 
 func TestACellWhoseTestNeverRunsFails(t *testing.T) {
-	enterNewModule(t)
+	dir := newModule(t)
 	const (
 		a       = "func TestA(t *testing.T) { t.Fail() }\n"
 		b       = "func TestB(t *testing.T) {}\n"
@@ -63,29 +63,29 @@ func TestACellWhoseTestNeverRunsFails(t *testing.T) {
 		for _, source := range c.cells {
 			cells = append(cells, ran(source, ""))
 		}
-		writeNotebook(t, "n.ipynb", cells...)
+		writeNotebook(t, dir+"/n.ipynb", cells...)
 
-		notes := strings.Join(write(t, "n.ipynb").Notes, "\n")
+		notes := strings.Join(write(t, dir+"/n.ipynb").Notes, "\n")
 		assert.Contains(t, notes, c.want, name)
 		assert.Equal(t, c.want != "", strings.Contains(notes, "fails its test"), "%s: %s", name, notes)
 	}
 }
 
 func TestATestCellThatMatchesNothingFails(t *testing.T) {
-	enterNewModule(t)
-	writeNotebook(t, "n.ipynb",
+	dir := newModule(t)
+	writeNotebook(t, dir+"/n.ipynb",
 		ran("%test\nfunc TestA(t *testing.T) { t.Run(`a`, func(*testing.T) {}) }", ""),
 		ran("%test -test.run=TestTypo", ""),
 		ran("%test -test.run=^$ -test.bench=B -test.benchtime=1x\nfunc BenchmarkB(*testing.B) {}", ""),
 		ran("%test -test.run=^$ -test.bench=Typo", ""),
 	)
-	write(t, "n.ipynb")
+	write(t, dir+"/n.ipynb")
 
-	verdicts, out := goTest("-short", "./n-test")
+	verdicts, out := goTest(dir, "-short", "./n-test")
 	assert.Equal(t, map[string]string{
 		"TestA": "PASS", "TestCell2": "FAIL", "TestCell3": "PASS", "TestCell4": "FAIL",
 	}, verdicts, out)
 
-	verdicts, out = goTest("-run", "TestA/other", "./n-test")
+	verdicts, out = goTest(dir, "-run", "TestA/other", "./n-test")
 	assert.Equal(t, map[string]string{"TestA": "SKIP"}, verdicts, out)
 }

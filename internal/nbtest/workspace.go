@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"logbook/internal/cells"
 	"logbook/internal/nbtest/runner"
 	"logbook/internal/nbtest/sandbox"
 )
@@ -21,14 +22,13 @@ import (
 type Workspace struct {
 	notebook *notebook
 	module   *module
-	leave    func()
 	steps    []*step
 	paths    sandbox.Paths
 	stopper  func() (string, error) // returns the program that stops a run's brokers
 }
 
-// OpenWorkspace enters the module of the notebook at path. Its runs do not see the files and
-// directories in omitted. It changes the working directory and the environment until Close.
+// OpenWorkspace opens the module of the notebook at path. Its runs do not see the files and
+// directories in omitted.
 func OpenWorkspace(ctx context.Context, path string, omitted []string) (*Workspace, error) {
 	n, err := readNotebook(path)
 	if err != nil {
@@ -40,10 +40,10 @@ func OpenWorkspace(ctx context.Context, path string, omitted []string) (*Workspa
 	}
 
 	w := &Workspace{notebook: n}
-	if w.module, w.leave, err = enterModule(ctx, n); err != nil {
+	if w.module, err = openModule(ctx, n); err != nil {
 		return nil, err
 	}
-	k := &kernel{notebook: n, paths: newPathFinder(n.dir), richFiles: map[string]bool{}}
+	k := newKernel(ctx, n, w.module.environment)
 	for _, c := range n.cells {
 		s, err := k.execute(c)
 		if err != nil {
@@ -76,8 +76,14 @@ func main() {
 	}
 }`
 
-// Close removes the programs, and restores the working directory and the environment.
-func (w *Workspace) Close() { w.leave() }
+// Close removes the programs.
+func (w *Workspace) Close() { w.module.close() }
+
+// FixImports is the function FixImports in the notebook's module. If the code is at fault, the error
+// is a *BuildError.
+func (w *Workspace) FixImports(ctx context.Context, given []cells.Import, code string) ([]cells.Import, error) {
+	return w.module.fixImports(ctx, given, code)
+}
 
 // Refusal returns why a test does not run the Go code of a cell, or "". Cells count from 1.
 func (w *Workspace) Refusal(cell int) string {
@@ -124,9 +130,8 @@ func (w *Workspace) Build(ctx context.Context, cell int, code string) (executabl
 		return "", err
 	}
 
-	cmd := exec.CommandContext(ctx, "go", slices.Concat(args, modFlags, []string{source})...)
-	cmd.Env = append(os.Environ(), "GOTMPDIR="+dir)
-	cmd.WaitDelay = time.Second
+	cmd := w.module.command(ctx, "go", slices.Concat(args, modFlags, []string{source})...)
+	cmd.Env = append(cmd.Env, "GOTMPDIR="+dir)
 	out, err := cmd.CombinedOutput()
 	if ctx.Err() != nil {
 		return "", context.Cause(ctx)
@@ -145,7 +150,7 @@ type Run struct {
 
 // Start begins a run.
 func (w *Workspace) Start() (*Run, error) {
-	r, err := runner.StartRun(w.notebook.dir, w.paths, "GOFLAGS="+w.module.goflags)
+	r, err := runner.StartRun(w.notebook.dir, w.paths)
 	if err != nil {
 		return nil, err
 	}

@@ -30,7 +30,7 @@ const (
 func Write(ctx context.Context, path string) (Result, error) { return WriteKind(ctx, path, Existing) }
 
 // WriteKind generates the test of the notebook at path, in a directory beside it. It fails rather than replace a file that it
-// did not write. It changes the working directory and the environment until it returns, so it must not run concurrently.
+// did not write.
 func WriteKind(ctx context.Context, path string, kind Kind) (Result, error) {
 	return writeWith(ctx, path, kind, acceptedCode{})
 }

@@ -67,13 +67,13 @@ func TestWriteRefuses(t *testing.T) {
 }
 
 func TestWriteNamesMissingRequirements(t *testing.T) {
-	enterNewModule(t)
-	before := readFile(t, "go.mod")
+	dir := newModule(t)
+	before := readFile(t, dir+"/go.mod")
 	for path, want := range map[string]string{ModulePath() + "/engine/lab": addLogbook() + " && go mod tidy", "example.invalid/lab": ": go mod tidy"} {
-		writeNotebook(t, "a.ipynb", ran("import \""+path+"\"\n%%\nlab.Run()", ""))
-		notes := write(t, "a.ipynb").Notes
+		writeNotebook(t, dir+"/a.ipynb", ran("import \""+path+"\"\n%%\nlab.Run()", ""))
+		notes := write(t, dir+"/a.ipynb").Notes
 		require.Len(t, notes, 1)
 		assert.Contains(t, notes[0], want)
 	}
-	assert.Equal(t, before, readFile(t, "go.mod"))
+	assert.Equal(t, before, readFile(t, dir+"/go.mod"))
 }

@@ -28,11 +28,10 @@ func (r *rerunner) rerun(ctx context.Context, path string) error {
 	hasCurrentTest := hasTest && isCurrent(path)
 
 	var draft *nbtest.Draft
-	changes, err := r.run(ctx, path, func() {
-		if hasTest {
-			draft = nbtest.StartDraft(ctx, path)
-		}
-	})
+	if hasTest {
+		draft = nbtest.StartDraft(ctx, path)
+	}
+	changes, err := r.run(ctx, path)
 	needsTest := err == nil && hasTest && (len(changes) > 0 || !hasCurrentTest)
 	if draft != nil {
 		if needsTest {
@@ -87,9 +86,8 @@ func describe(changes []change) string {
 	return "cells " + strings.Join(numbers, ", ") + " changed"
 }
 
-// run runs a notebook's cells, and returns those whose output has changed. It calls planned when it
-// no longer needs the working directory and the environment.
-func (r *rerunner) run(ctx context.Context, path string, planned func()) ([]change, error) {
+// run runs a notebook's cells, and returns those whose output has changed.
+func (r *rerunner) run(ctx context.Context, path string) ([]change, error) {
 	// As in a test, the scratch directories start empty. Tests recognize a path that ends like this.
 	scratch, err := os.MkdirTemp("", "rerun-")
 	if err != nil {
@@ -103,11 +101,10 @@ func (r *rerunner) run(ctx context.Context, path string, planned func()) ([]chan
 		return nil, err
 	}
 	defer k.close()
-	runs, err := plan(path) // while the kernel starts
+	runs, err := nbtest.PlanRerun(ctx, path) // while the kernel starts
 	if err != nil {
 		return nil, err
 	}
-	planned()
 
 	start := time.Now()
 	var outputs transcript
@@ -132,15 +129,6 @@ func (r *rerunner) run(ctx context.Context, path string, planned func()) ([]chan
 		}
 	}
 	return changes, nil
-}
-
-// plan resolves packages in the checkout, which a workspace around it may leave out.
-func plan(path string) ([]nbtest.CellRun, error) {
-	defer os.Setenv("GOWORK", os.Getenv("GOWORK"))
-	if err := os.Setenv("GOWORK", "off"); err != nil {
-		return nil, err
-	}
-	return nbtest.PlanRerun(path)
 }
 
 func (r *rerunner) runCell(k kernel, path string, run nbtest.CellRun, outputs *transcript) error {

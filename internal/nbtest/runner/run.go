@@ -32,9 +32,8 @@ type Outcome struct {
 	Err    error
 }
 
-// StartRun copies the files for a notebook in dir. The cells get env besides the
-// environment of this process.
-func StartRun(dir string, paths sandbox.Paths, env ...string) (*Run, error) {
+// StartRun copies the files for a notebook in dir.
+func StartRun(dir string, paths sandbox.Paths) (*Run, error) {
 	r := &Run{}
 	k := &r.kernel
 	k.paths = paths
@@ -45,7 +44,6 @@ func StartRun(dir string, paths sandbox.Paths, env ...string) (*Run, error) {
 		k.stop()
 		return nil, err
 	}
-	k.env = append(k.env, env...)
 	return r, nil
 }
 
