@@ -87,7 +87,7 @@ func (a *Assignment) notebookIn(dir string) (path, note string) {
 		return path, ""
 	}
 
-	all := notebooksIn(dir)
+	all := notebooksIn(dir, maxDepth)
 	namesakes := slices.DeleteFunc(slices.Clone(all), func(n string) bool { return filepath.Base(n) != name })
 	nearest := slices.DeleteFunc(slices.Clone(all), func(n string) bool { return filepath.Base(n) != n })
 	for _, found := range [][]string{namesakes, nearest, all} {
@@ -102,13 +102,16 @@ func (a *Assignment) notebookIn(dir string) (path, note string) {
 	return path, ""
 }
 
-// notebooksIn returns the notebooks in and below dir, relative to it.
-func notebooksIn(dir string) (names []string) {
+// maxDepth limits the search for notebooks, since a submission may lie in the home directory.
+const maxDepth = 2
+
+// notebooksIn returns the notebooks in dir and down to some depth below it, relative to dir.
+func notebooksIn(dir string, depth int) (names []string) {
 	for _, path := range list(dir) {
 		if isNotebook(path) {
 			names = append(names, filepath.Base(path))
-		} else if info, err := os.Lstat(path); err == nil && info.IsDir() {
-			for _, name := range notebooksIn(path) {
+		} else if depth > 0 && isDirectory(path) {
+			for _, name := range notebooksIn(path, depth-1) {
 				names = append(names, filepath.Join(filepath.Base(path), name))
 			}
 		}
@@ -119,7 +122,7 @@ func notebooksIn(dir string) (names []string) {
 // submissionsIn returns the notebooks in and below dir, other than graded, that declare one of the
 // tasks. It leaves out those named like the teacher's other notebooks, which are other assignments.
 func (a *Assignment) submissionsIn(dir, graded string) []string {
-	return slices.DeleteFunc(notebooksIn(dir), func(name string) bool {
+	return slices.DeleteFunc(notebooksIn(dir, maxDepth), func(name string) bool {
 		base := filepath.Base(name)
 		isOtherAssignment := base != filepath.Base(a.path) && exists(filepath.Join(filepath.Dir(a.path), base)) &&
 			parent(a.path) != parent(filepath.Join(dir, name))

@@ -120,6 +120,8 @@ func TestGrade(t *testing.T) {
 		"dot imports": with("passed | passed",
 			"import . `math`\nfunc half(n int) int { return int(Floor(float64(n) / 2)) }",
 			"import . `strings`\nfunc twice(n int) int { return len(Repeat(`ab`, n)) }"),
+		"alias twice": with("passed | passed",
+			"import s `strconv`\nfunc half(n int) int { return len(s.Itoa(0)) * n / 2 }", twice, "import s `sort`"),
 		"broken neighbor": with("passed | passed | graded without code .*undefined: x.",
 			half+"\nfunc scratch() { x() }", twice),
 		"own names": {"passed | passed", []string{

@@ -178,6 +178,20 @@ func (p *program) collides(name string, imports []cells.Import) bool {
 // would add them.
 func (p *program) studentImports(ctx context.Context, w *nbtest.Workspace) ([]cells.Import, error) {
 	given := withImports(p.student.handout.imports, p.student.own.imports)
+
+	// An import further down must not give a name in this code another meaning.
+	last := 0
+	for key, d := range p.taken {
+		if slices.Contains(p.student.own.versions[key], d) {
+			last = max(last, d.Cell)
+		}
+	}
+	for _, c := range p.student.own.cells {
+		if c.number <= last {
+			given = withImports(given, c.imports)
+		}
+	}
+
 	given = slices.DeleteFunc(given, func(i cells.Import) bool { return slices.Contains(p.rejectedImports, i) })
 
 	shared := map[string]bool{}

@@ -145,6 +145,7 @@ type scope struct {
 	keys     []string                  // in the order of their first versions
 	methods  map[string][]string       // the keys of each type's methods
 	imports  []cells.Import
+	cells    []*Cell
 }
 
 func newScope(list []*Cell, includes func(*Cell) bool) *scope {
@@ -153,6 +154,7 @@ func newScope(list []*Cell, includes func(*Cell) bool) *scope {
 		if !includes(c) {
 			continue
 		}
+		s.cells = append(s.cells, c)
 		s.imports = withImports(s.imports, c.imports)
 
 		for _, d := range c.Declarations {
