@@ -30,7 +30,7 @@ func TestNotebookRecipe(t *testing.T) {
 	shell := func(dir, script string) string { return runWithEnv(t, env, dir, "sh", "-ec", script) }
 
 	first := t.TempDir()
-	require.NoError(t, os.CopyFS(first, os.DirFS("../internal/nbtest/testdata/experiments")))
+	require.NoError(t, os.CopyFS(first, os.DirFS("../internal/notebook/nbtest/testdata/experiments")))
 	shell(first, strings.Replace(string(blocks[1]), "@main", ".git@main", 1))
 	shell(first, commitAll)
 

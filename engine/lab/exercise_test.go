@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/lab"
-	"logbook/internal/nbtest/runner"
+	"logbook/internal/notebook/nbtest/runner"
 	"logbook/internal/race"
 	"logbook/internal/slowgrader"
 )

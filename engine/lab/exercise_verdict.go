@@ -20,7 +20,7 @@ const (
 )
 
 // A verdictReporter gives the verdict of one call of Exercise to the tools that need it, in ways
-// that no print can imitate. Packages internal/nbtest/runner and expect read it.
+// that no print can imitate. Packages internal/notebook/nbtest/runner and expect read it.
 type verdictReporter struct {
 	call    string
 	callers []string

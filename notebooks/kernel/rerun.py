@@ -1,4 +1,4 @@
-"""Installs what is missing, and starts the command in internal/nbtest/rerun for make's DIR."""
+"""Installs what is missing, and starts the command in internal/notebook/nbtest/rerun for make's DIR."""
 
 import os
 import sys

@@ -1,4 +1,4 @@
-"""Runs cells in a new kernel, for the command in internal/nbtest/rerun.
+"""Runs cells in a new kernel, for the command in internal/notebook/nbtest/rerun.
 
     session.py DIRECTORY
 

@@ -161,7 +161,7 @@ def version_order(source: str) -> list[int]:
 def note_differences(directories: list[pathlib.Path]) -> None:
     """Print a note if cells get another version of a module than those in directories require directly.
 
-    Notebook tests ignore the note, by a pattern in internal/nbtest/runner.
+    Notebook tests ignore the note, by a pattern in internal/notebook/nbtest/expect.
     """
     wanted: dict[str, set[str]] = {}
     for directory in directories:
@@ -291,7 +291,7 @@ def adopt(directory: pathlib.Path) -> None:
 def leave_out(file: pathlib.Path, error: str) -> None:
     """Write the files from which the kernel tells the reader that cells lack a module.
 
-    Notebook tests ignore the note, by a pattern in internal/nbtest/runner.
+    Notebook tests ignore the note, by a pattern in internal/notebook/nbtest/expect.
     """
     reason = f"cells run without {file} ({error}); correct that, and restart the kernel"
     pathlib.Path("note.txt").write_text(f"note: {reason}\n", "utf-8")

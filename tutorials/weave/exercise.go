@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"logbook/internal/cells"
-	"logbook/internal/nbtest"
+	"logbook/internal/notebook/nbtest"
 	"logbook/tutorials/internal/course"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"logbook/internal/cells"
 
-	"logbook/internal/nbtest"
+	"logbook/internal/notebook/nbtest"
 )
 
 // lesson is a lesson's parsed Markdown source.

@@ -11,7 +11,7 @@ import (
 	"regexp"
 	"slices"
 
-	"logbook/internal/nbtest"
+	"logbook/internal/notebook/nbtest"
 	"logbook/tutorials/internal/course"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"logbook/internal/cells"
 
-	"logbook/internal/nbtest"
+	"logbook/internal/notebook/nbtest"
 )
 
 // tangler gathers a lesson's cells into one Go test file.

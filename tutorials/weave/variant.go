@@ -10,7 +10,7 @@ import (
 
 	"logbook/internal/cells"
 
-	"logbook/internal/nbtest"
+	"logbook/internal/notebook/nbtest"
 )
 
 // A change runs in the lesson's own test binary, which saves linking a program for each. The test file gets a variant

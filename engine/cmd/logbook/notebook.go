@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"logbook/internal/nbtest"
+	"logbook/internal/notebook/nbtest"
 )
 
 var printsOnlyText = flagRule{others: []string{"json"}, why: "this command prints only text"}

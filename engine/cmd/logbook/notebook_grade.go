@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"logbook/engine/internal/clients/query"
-	"logbook/internal/grading"
+	"logbook/internal/notebook/grading"
 )
 
 func notebookGradeCommand(o *globalFlags) *cobra.Command {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"logbook/internal/grading"
+	"logbook/internal/notebook/grading"
 )
 
 var sampleGrades = grading.Report{

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"logbook/internal/nbtest"
+	"logbook/internal/notebook/nbtest"
 )
 
 func notebookRunCommand() *cobra.Command {

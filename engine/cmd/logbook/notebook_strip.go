@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"logbook/internal/handout"
+	"logbook/internal/notebook/handout"
 )
 
 func notebookStripCommand(o *globalFlags) *cobra.Command {

@@ -11,7 +11,7 @@ import (
 )
 
 func TestNotebookStrip(t *testing.T) {
-	teacher, err := os.ReadFile("../../../internal/handout/testdata/teacher.ipynb")
+	teacher, err := os.ReadFile("../../../internal/notebook/handout/testdata/teacher.ipynb")
 	require.NoError(t, err)
 	teacher = bytes.ReplaceAll(teacher, []byte("lab.Grade(checkDouble)"), nil) // it would need a module
 	in, out := t.TempDir(), t.TempDir()

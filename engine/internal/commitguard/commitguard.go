@@ -3,7 +3,7 @@
 // skip those records.
 //
 // The test names its scratch directory in an environment variable. Without that variable, this
-// package allows everything and touches no file. Package internal/nbtest/runner is the other side.
+// package allows everything and touches no file. Package internal/notebook/nbtest/runner is the other side.
 package commitguard
 
 import (

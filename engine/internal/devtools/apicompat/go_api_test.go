@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/tools/go/packages"
 
-	"logbook/internal/nbtest"
+	"logbook/internal/notebook/nbtest"
 	"logbook/internal/testcache"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/engine/internal/testkit/testmode"
-	"logbook/internal/nbtest"
+	"logbook/internal/notebook/nbtest"
 	"logbook/internal/testcache"
 )
 

@@ -9,7 +9,7 @@ import (
 	"regexp"
 	"strings"
 
-	"logbook/internal/nbtest/expect"
+	"logbook/internal/notebook/nbtest/expect"
 )
 
 // Progress sums up the verdicts of a notebook's exercises.

@@ -1,0 +1,136 @@
+package grading
+
+import (
+	"cmp"
+	"fmt"
+	"go/token"
+	"maps"
+	"slices"
+	"strings"
+
+	"logbook/internal/cells"
+	"logbook/internal/notebook/nbtest"
+)
+
+// A check's program differs from the one that "Run all" would build: it leaves out unrelated code,
+// prefers what the student wrote to a stub, and protects the teacher's declarations. If any of that
+// applies to a submission, its plain programs run too, and a mark needs both verdicts.
+
+// plainPrograms returns nil if none differs. Or else it returns all, since a check may need the
+// files of an earlier one.
+func (g *grader) plainPrograms(s *submission) map[*check]*program {
+	if !slices.ContainsFunc(g.exercises, func(x *exercise) bool { return s.differenceIn(x).names != nil }) {
+		return nil
+	}
+
+	programs := map[*check]*program{}
+	for _, x := range g.exercises {
+		for _, k := range x.checks {
+			programs[k] = newPlainProgram(x, k, s)
+		}
+	}
+	return programs
+}
+
+// newPlainProgram returns the program of a check as the student's notebook would have it. Only the
+// checks' own code is the teacher's.
+func newPlainProgram(x *exercise, k *check, s *submission) *program {
+	a := *s.Assignment
+	a.answers = maps.Clone(a.answers)
+	for key, d := range k.needs {
+		isCheck := slices.ContainsFunc(a.checks, func(k *check) bool { return k.isPartOfCheck(d) })
+		if s.hasEdited(key) && (!isCheck || d.Kind == token.TYPE) {
+			a.answers[key] = true
+		}
+	}
+
+	p := newProgram(a.newExcerpt(k.cell, k.scope, k.statements...), s)
+	p.place = s.placeOf(x.checks[0])
+	return p
+}
+
+func (p *program) isPlain() bool { return p.place > 0 }
+
+// placeOf returns the student's last cell that has a check or one of its answers, since the kernel
+// grades an answer in a new cell too. A check that the student lacks comes after all cells.
+func (s *submission) placeOf(k *check) int {
+	place := len(s.cells) + 1
+	for _, c := range s.cells {
+		hasCheck := c.main != nil && strings.Contains(nbtest.Tokens(c.main.Code), k.inputs[len(k.inputs)-1])
+		hasAnswer := slices.ContainsFunc(c.Declarations, func(d *Declaration) bool { return k.answers[d.Keys[0]] })
+		if hasCheck || (hasAnswer && place < c.number) {
+			place = c.number
+		}
+	}
+	return place
+}
+
+// isInPlainRun reports whether a student's declaration matters to the kernel although no answer
+// needs it: it runs at the start, or its errors would keep an answer's cell from compiling.
+func (p *program) isInPlainRun(d *Declaration) bool {
+	s := p.student
+	if d.RunsAtStart() {
+		return d.Cell <= p.place
+	}
+	return !s.handout.has(d.Keys[0], d) && d.Cell <= len(s.cells) &&
+		slices.ContainsFunc(s.cells[d.Cell-1].Declarations, func(other *Declaration) bool {
+			return p.answers[other.Keys[0]]
+		})
+}
+
+// A difference is how the plain programs of an exercise differ from its others.
+type difference struct {
+	names    []string // of the declarations that are not the same in both
+	onlyAdds bool     // the plain ones have more code, which leaves the checks' variables alone
+}
+
+func (s *submission) differenceIn(x *exercise) difference {
+	diff := difference{onlyAdds: true}
+	for _, k := range x.checks {
+		p, plain := newProgram(k.excerpt, s), newPlainProgram(x, k, s)
+		p.takeAll()
+		plain.takeAll()
+
+		all := maps.Clone(p.needs)
+		maps.Copy(all, p.taken)
+		maps.Copy(all, plain.taken)
+		for key, d := range all {
+			isReplaced := p.needs[key] != plain.needs[key]
+			if p.taken[key] == plain.taken[key] && !isReplaced {
+				continue
+			}
+			diff.names = append(diff.names, d.describe(key))
+
+			uses := cells.Reach(d.Uses, separate(all), cells.MayNeed)
+			if isReplaced || p.taken[key] != nil || (d.RunsAtStart() && sharesVariable(uses, uses, p.needs)) {
+				diff.onlyAdds = false
+			}
+		}
+		if len(plain.errors) > len(p.errors) {
+			diff.names = append(diff.names, "code with a syntax error")
+		}
+	}
+	diff.names = slices.Compact(slices.Sorted(slices.Values(diff.names)))
+	return diff
+}
+
+// reconcile returns an exercise's mark, given the trials of its plain programs too, and a note.
+func (s *submission) reconcile(x *exercise, m Mark, plain map[*check]trial) (Mark, string) {
+	diff, other := s.differenceIn(x), mark(x, s, plain)
+	names := nbtest.Shorten(strings.Join(diff.names, ", "))
+	lacksVerdict := func(k *check) bool {
+		t, isTried := plain[k]
+		return isTried && t.verdicts == 0
+	}
+
+	switch {
+	case diff.names == nil || other.Status == m.Status:
+		return m, ""
+	case slices.ContainsFunc(x.checks, lacksVerdict):
+		return m, fmt.Sprintf("Run All gives no verdict on %s (%s)", x.name, nbtest.Shorten(other.Reason))
+	case m.Status != Passed && (other.Status != Passed || diff.onlyAdds):
+		return other, ""
+	}
+	return Mark{x.name, Unclear, cmp.Or(m.Reason, other.Reason)},
+		fmt.Sprintf("%s: %s by itself, but %s in Run All; look at %s", x.name, m.Status, other.Status, names)
+}
