@@ -122,6 +122,12 @@ func TestGrade(t *testing.T) {
 			"import . `strings`\nfunc twice(n int) int { return len(Repeat(`ab`, n)) }"),
 		"alias twice": with("passed | passed",
 			"import s `strconv`\nfunc half(n int) int { return len(s.Itoa(0)) * n / 2 }", twice, "import s `sort`"),
+		"broken statements": with("passed | passed | graded without code .*not used: x. | graded without code .*cell 3.*",
+			half+"\n%%\nx := 1", twice+"\n%%\nf("),
+		"embeds a hidden name": with("passed | passed",
+			"type odd struct{ n int }\ntype w struct{ odd }\nfunc half(n int) int { return w{odd: odd{n}}.odd.n / 2 }", twice),
+		"cgo": with("passed | passed", half,
+			"// static int two() { return 2; }\nimport \"C\"\nfunc twice(n int) int { return n * int(C.two()) }"),
 		"broken neighbor": with("passed | passed | graded without code .*undefined: x.",
 			half+"\nfunc scratch() { x() }", twice),
 		"own names": {"passed | passed", []string{

@@ -41,7 +41,9 @@ var styles = map[string]string{
 		"func (o Offsets) Less(i, j int) bool { return o[i] < o[j] }\n\n" +
 		"func (o Offsets) Swap(i, j int) { o[i], o[j] = o[j], o[i] }\n\n" +
 		"func NEW(n int) int { o := Offsets{99, OLD(n)}; sort.Sort(o); return o[0] }",
-	"alias": "import NEWconv \"strconv\"\n" +
+	"type alias": "type NEWAlias = Offsets\n\nfunc (o NEWAlias) NEWFirst() int { return OLD(o[0]) }\n\n" +
+		"func NEW(n int) int { return Offsets{n}.NEWFirst() }",
+	"import alias": "import NEWconv \"strconv\"\n" +
 		"func NEW(n int) int { m, _ := NEWconv.Atoi(NEWconv.Itoa(OLD(n))); return m }",
 
 	"init":               table + "func init() { NEWTable = func(n int) int { return OLD(n) } }",

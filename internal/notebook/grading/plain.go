@@ -96,7 +96,8 @@ func (s *submission) differenceIn(x *exercise) difference {
 		maps.Copy(all, plain.taken)
 		for key, d := range all {
 			isReplaced := p.needs[key] != plain.needs[key]
-			if p.taken[key] == plain.taken[key] && !isReplaced {
+			isUnused := plain.taken[key] == nil && p.needs[key] == nil && !d.RunsAtStart()
+			if (p.taken[key] == plain.taken[key] && !isReplaced) || isUnused {
 				continue
 			}
 			diff.names = append(diff.names, d.describe(key))

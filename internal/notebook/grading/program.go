@@ -66,7 +66,7 @@ func (p *program) versions() map[string]*Declaration {
 	for _, key := range slices.Concat(s.own.keys, s.handout.keys) {
 		list := s.candidates(key, p.excerpt, p.place)
 		i := slices.IndexFunc(list, func(d *Declaration) bool { return !p.rejected[d] })
-		if i >= 0 && !p.sharesWithTeacher(key) {
+		if i >= 0 && list[i].Kind != token.IMPORT && !p.sharesWithTeacher(key) {
 			versions[key] = list[i]
 		}
 	}
@@ -86,6 +86,8 @@ func (p *program) takeAll() {
 		key := d.Keys[0]
 		switch {
 		case p.answers[key] || p.sharesWithTeacher(d.Receiver) || cells.MayNeed(uses, d):
+			return true
+		case uses[aliased(d)] || p.sharesWithTeacher(aliased(d)): // an alias may have the type's methods
 			return true
 		case p.isPlain() && s.own.has(key, versions[key]):
 			return p.isInPlainRun(versions[key])
@@ -130,6 +132,9 @@ func (p *program) code(ctx context.Context, w *nbtest.Workspace, lastLine string
 	for key := range p.taken {
 		if p.collides(key, imports) {
 			renamed[key] = key + "_student"
+			if embeds(p.taken, key) {
+				renamed["."+key] = renamed[key]
+			}
 		}
 	}
 	ownImports, err := p.studentImports(ctx, w)
@@ -150,7 +155,18 @@ func (p *program) code(ctx context.Context, w *nbtest.Workspace, lastLine string
 		}
 		all = append(all, i)
 	}
-	return nbtest.ImportBlock(all) + above + render("answer", p.taken, renamed) + below, nil
+	return nbtest.ImportBlock(all) + p.cCode() + above + render("answer", p.taken, renamed) + below, nil
+}
+
+// cCode returns the student's imports of "C", if the student's side uses them.
+func (p *program) cCode() (code string) {
+	usesC := slices.ContainsFunc(separate(p.taken), func(d *cells.Declaration) bool { return d.Uses["C"] })
+	for _, key := range p.student.own.keys {
+		if d := p.student.own.last(key); usesC && d.Kind == token.IMPORT {
+			code += d.Text + "\n\n"
+		}
+	}
+	return code
 }
 
 // teachersCode returns the teacher's declarations down to the last stub's cell, and the rest. The
@@ -195,6 +211,9 @@ func (p *program) studentImports(ctx context.Context, w *nbtest.Workspace) ([]ce
 	given = slices.DeleteFunc(given, func(i cells.Import) bool { return slices.Contains(p.rejectedImports, i) })
 
 	shared := map[string]bool{}
+	if p.cCode() != "" {
+		shared["C"] = true
+	}
 	for key := range p.needs {
 		if p.sharesWithTeacher(key) {
 			shared[key] = true

@@ -1,6 +1,7 @@
 package grading
 
 import (
+	"go/ast"
 	"go/token"
 	"maps"
 	"slices"
@@ -49,4 +50,12 @@ func (a *Assignment) hasAnswer(uses map[string]bool) bool {
 		}
 	}
 	return false
+}
+
+// aliased returns the type for which d is an alias, or "".
+func aliased(d *cells.Declaration) string {
+	if spec, ok := d.Node.(*ast.TypeSpec); ok && spec.Assign.IsValid() {
+		return cells.TypeName(spec.Type)
+	}
+	return ""
 }

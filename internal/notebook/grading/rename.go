@@ -1,14 +1,18 @@
 package grading
 
 import (
+	"cmp"
 	"go/ast"
 	"go/parser"
 	"go/token"
 	"slices"
+
+	"logbook/internal/cells"
 )
 
 // rename gives other names to some of the identifiers in a declaration. It leaves fields and
-// methods alone. A local variable with one of the names is renamed too, which changes nothing.
+// methods alone, unless names has them as ".name" too. A local variable with one of the names is
+// renamed, which changes nothing.
 func rename(text string, names map[string]string) string {
 	if len(names) == 0 {
 		return text
@@ -25,7 +29,8 @@ func rename(text string, names map[string]string) string {
 		for _, name := range memberNames(node) {
 			isMember[name] = true
 		}
-		if name, ok := node.(*ast.Ident); ok && names[name.Name] != "" && !isMember[name] {
+		name, ok := node.(*ast.Ident)
+		if ok && names[name.Name] != "" && (!isMember[name] || names["."+name.Name] != "") {
 			found = append(found, name)
 		}
 	}
@@ -36,6 +41,19 @@ func rename(text string, names map[string]string) string {
 		text = text[:at] + names[name.Name] + text[at+len(name.Name):]
 	}
 	return text
+}
+
+// embeds reports whether a struct in some declarations has a field that is named after a type.
+func embeds(list map[string]*Declaration, name string) bool {
+	isEmbedded := func(f *ast.Field) bool { return f.Names == nil && cells.TypeName(f.Type) == name }
+	for _, d := range list {
+		for node := range ast.Preorder(cmp.Or[ast.Node](d.Node, &ast.BadDecl{})) {
+			if s, ok := node.(*ast.StructType); ok && slices.ContainsFunc(s.Fields.List, isEmbedded) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // memberNames returns the children of a node that name a field or a method.

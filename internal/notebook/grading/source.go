@@ -26,6 +26,7 @@ type Cell struct {
 	isSolution, isHidden bool
 	imports              []cells.Import
 	main                 *cells.Syntax // nil if it has no statements
+	mainError            string        // why its statements do not parse
 }
 
 func (c *Cell) isHandedOut() bool { return !c.isSolution && !c.isHidden }
@@ -125,6 +126,9 @@ func (c *Cell) addInParts(text string) {
 		linesAbove := strings.Count(text[:start[0]], "\n")
 		err := c.add(strings.Repeat("\n", linesAbove) + part)
 		if isMain {
+			if err != nil {
+				c.mainError = fmt.Sprintf("code cell %d, %v", c.number, err)
+			}
 			return
 		}
 		if head := declarationHead.FindStringSubmatch(part); err != nil && head != nil {
@@ -137,6 +141,17 @@ func (c *Cell) addInParts(text string) {
 			})
 		}
 	}
+}
+
+// statements returns a cell's statements as a function that nothing calls, or nil.
+func (c *Cell) statements() *Declaration {
+	d := &cells.Declaration{Keys: []string{fmt.Sprint("main~", c.number)}, Cell: c.number}
+	if x := c.main; x != nil {
+		d.Text, d.Line, d.Uses = "func _() "+x.Text(x.Main.Body), x.Line(x.Main.Body.Pos()), cells.Uses(x.Main.Body)
+	} else if c.mainError == "" {
+		return nil
+	}
+	return &Declaration{Declaration: d, tokens: nbtest.Tokens(d.Text), syntaxError: c.mainError}
 }
 
 // A scope holds every version of the declarations in some cells.

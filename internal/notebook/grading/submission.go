@@ -38,7 +38,17 @@ func (a *Assignment) readSubmission(path string) (*submission, error) {
 		return nil, fmt.Errorf("%s has %d bytes of code, and may have %d", path, size, maxCode)
 	}
 
-	s := a.newSubmission(ReadCells(n), func(*Cell) bool { return true })
+	// The student's own statements never run, but the kernel forgets a cell if they do not compile.
+	list := ReadCells(n)
+	for _, c := range list {
+		d := c.statements()
+		isSame := func(own *Cell) bool { return own.main != nil && own.statements().tokens == d.tokens }
+		if d != nil && !slices.ContainsFunc(a.cells, isSame) {
+			c.Declarations = append(c.Declarations, d)
+		}
+	}
+
+	s := a.newSubmission(list, func(*Cell) bool { return true })
 	s.file = n
 	return s, nil
 }
