@@ -68,7 +68,7 @@ class ExportTest(unittest.TestCase):
 
     def test_every_picture_is_in_its_own_place(self):
         """Each picture holds its own number, so an export must show 0, 1, 2 and so on."""
-        links = ["![a]({})", '![a [b]](<{}> "title")', '<img width=9 src="{}">', "![a][NUMBER]\n\n[NUMBER]: {}"]
+        links = ["A ` mark.\n\n![a]({})\n\n`b`", '![a [b]](<{}> "title")', '<img width=9 src="{}">', "![a][NUMBER]\n\n[NUMBER]: {}"]
         names = [("image.png", "image.png"), ("größe(1).png", "größe(1).png"), ("a b&c.png", "a%20b%26c.png")]
         cells = []
         for link, (name, address) in itertools.product(links, names):

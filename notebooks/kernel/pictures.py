@@ -13,9 +13,16 @@ import nbformat
 
 # Matches code, in which nothing is a link, or else an address and what precedes it.
 LINK = re.compile(
-    r"""(?P<fence>`+|~~~+)(?s:.*?)(?P=fence)
-    | (?P<head> !\[(?:[^][]|\[[^]]*\])*\]\(\s* | \]\((?=<?attachment:) | ^[ ]{0,3}\[[^]^]+\]:[ ]* | <(?i:img)\s[^>]*?(?<![\w-])(?i:src)\s*=\s* )
-      (?P<address> <[^>\n]*> | "[^"]*" | '[^']*' | (?:[^\s()>]|\([^\s()]*\))+ )""",
+    r"""
+    (?P<fence>```+|~~~+) (?s:.*?) (?P=fence) | (?P<ticks>`+) .*? (?P=ticks)
+    | (?P<head>
+        !\[ (?:[^][]|\[[^]]*\])* \]\(\s*                  # a picture
+        | \]\( (?=<?attachment:)                          # a link to an attachment
+        | ^[ ]{0,3} \[[^]^]+\]: [ ]*                      # the definition of a reference
+        | (?i: <img\s [^>]*? (?<![\w-]) src ) \s*=\s*     # HTML
+    )
+    (?P<address> <[^>\n]*> | "[^"]*" | '[^']*' | (?:[^\s()>]|\([^\s()]*\))+ )
+    """,
     re.VERBOSE | re.MULTILINE,
 )
 ATTACHMENT = "attachment:"
