@@ -10,7 +10,7 @@ import (
 const runnerPreamble = "// This file runs the cells as the kernel does. " +
 	"It is the same for every notebook.\n\n"
 
-// These are all files of the three packages, other than their tests, rerun.go and run.go.
+// runnerFiles holds the three packages, without their tests, rerun.go and run.go.
 //
 //go:embed sandbox/files.go sandbox/limits.go sandbox/moves.go sandbox/names.go sandbox/plan.go
 //go:embed expect/comparison.go expect/dates.go expect/exercises.go expect/output.go expect/redraw.go

@@ -28,8 +28,8 @@ func (e environment) command(ctx context.Context, name string, args ...string) *
 	return cmd
 }
 
-// Goimports finds the module from its process's directory and environment, and users need not have
-// it installed. So any program that has this package starts itself as goimports, with importsEnv set.
+// importsEnv makes any program that has this package act as goimports. That finds the module from
+// its process's directory and environment, and users need not have it installed.
 const importsEnv = "LOGBOOK_FIX_IMPORTS"
 
 func init() {
