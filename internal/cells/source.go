@@ -10,6 +10,8 @@ import (
 	"strings"
 )
 
+// Each notebook's test gets a copy of this file and of command.go, so they may use no other.
+
 // DeclareOnly is the line that makes the kernel compile and remember a cell, but not run it.
 const DeclareOnly = "//logbook:declare-only"
 
@@ -70,6 +72,19 @@ func Split(text string) *Source {
 	return s
 }
 
+// CellMagic returns the words of a first line such as %%bash, and the rest of the cell, which is
+// not Go. For any other cell it returns nil.
+func CellMagic(text string) (words []string, input string) {
+	first, input, _ := strings.Cut(text+"\n", "\n")
+	words = Words(strings.TrimPrefix(first, CommentPrefix))
+	if len(words) == 0 || !slices.Contains(cellMagics, words[0]) {
+		return nil, ""
+	}
+	return words, input
+}
+
+var cellMagics = []string{"%%writefile", "%%script", "%%bash", "%%sh", "%%gx"}
+
 // commandAt returns the command that starts at Lines[i].
 func (s *Source) commandAt(i int) Command {
 	c := Command{Line: i + 1, LastLine: i + 1, Text: strings.TrimPrefix(s.Lines[i], CommentPrefix)}
@@ -127,7 +142,7 @@ func (c *codeSoFar) isInText() bool {
 // not tell: a brace can open a block or a list of values.
 func ExpectsOperand(code string) bool {
 	// The keyword cannot start an operand, so the parser says whether it wants one there.
-	above := packageClause + code
+	above := "package main\n" + code
 	const mode = parser.AllErrors | parser.SkipObjectResolution
 	_, err := parser.ParseFile(token.NewFileSet(), "", above+"break", mode)
 

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"logbook/engine/internal/clients/query"
-	"logbook/internal/grading"
+	"logbook/internal/notebook/grading"
 )
 
 func notebookGradeCommand(o *globalFlags) *cobra.Command {
@@ -31,7 +31,8 @@ container or an account that has nothing to lose.
 An answer is a stub, or whatever else a cell tagged "solution" replaces. The answers and their helpers
 come from the student. The checks and all that they need come from the teacher, and a note names those
 that the student has edited. Each check is a program of its own, so an answer that does not compile,
-hangs or exits fails only the exercises that use it.
+hangs or exits fails only the exercises that use it. A mark is "unclear", and gets no point, if the
+rest of the student's notebook decides whether the answer passes.
 
 The exit code is 0 once everyone has a row, whatever the marks.`,
 		Args: checkArgs(cobra.MinimumNArgs(2)),
@@ -117,7 +118,7 @@ func gradesAsCSV(report grading.Report, reasons bool) []byte {
 			header = append(header, "reason for "+name)
 		}
 	}
-	out := appendCSVCells(nil, header)
+	out := appendCSVCells([]byte("\uFEFF"), header) // without the mark, Excel garbles a name such as Zoë
 
 	for _, r := range report.Students {
 		var statuses, why []string

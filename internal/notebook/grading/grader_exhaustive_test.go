@@ -1,0 +1,265 @@
+//go:build exhaustive
+
+package grading
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+var imports = fmt.Sprintf("import (\n%q\n\"math/rand/v2\"\n)\n", labPackage)
+
+const (
+	checkHalf = `var cases = map[int]int{4: 2, 8: 4}
+
+func checkHalf() error {
+	_ = rand.IntN(1)
+	for n, want := range cases {
+		if got := half(n); got != max(want, 0) {
+			return errors.New("wrong half")
+		}
+	}
+	return nil
+}
+%%
+lab.Grade(checkHalf)`
+	checkTwice = `%%
+n := 3
+fmt.Println(half(n))
+lab.Exercise(func(t lab.T) {
+	if got := twice(n); got != 6 {
+		t.Errorf("got %d", got)
+	}
+})`
+	hiddenHalf = `[hidden]func odd() int { return 7 }
+%%
+lab.Grade(func() error {
+	if half(odd()) != 3 {
+		return errors.New("odd numbers")
+	}
+	return nil
+})`
+
+	half      = "func half(n int) int { return n / 2 }"
+	wrongHalf = "func half(n int) int { return n }"
+	twice     = "func twice(n int) int { return 2 * n }"
+)
+
+var (
+	halfStub  = imports + stubOf("half(n int) int")
+	twiceStub = stubOf("twice(n int) int")
+	teacher   = []string{
+		halfStub, checkHalf, "[solution]" + half, hiddenHalf, twiceStub, checkTwice, "[solution]" + twice,
+	}
+)
+
+var passedMark = regexp.MustCompile(`(^|\| )passed`)
+
+// gradeClass grades a class, and checks the summary of each student.
+func gradeClass(t *testing.T, teacher []string, class map[string]student) {
+	writeNotebook(t, "hw.ipynb", teacher...)
+	for name, s := range class {
+		if s.cells != nil {
+			writeNotebook(t, filepath.Join("class", name, "hw.ipynb"), s.cells...)
+		}
+	}
+
+	done := 0
+	report, err := Grade(t.Context(), "hw.ipynb", []string{"class"}, func(n, _ int) { done = n })
+	require.NoError(t, err)
+	require.Len(t, report.Students, len(class))
+	assert.Equal(t, len(class), done)
+
+	for _, r := range report.Students {
+		want := strings.ReplaceAll(class[r.Student].want, "|", `\|`)
+		assert.Regexp(t, "(?s)^"+want+"$", summary(r), r.Student)
+		assert.Equal(t, len(passedMark.FindAllString(want, -1)), r.Score, r.Student)
+	}
+}
+
+type student struct {
+	want  string // a pattern for the summary
+	cells []string
+}
+
+func TestGrade(t *testing.T) {
+	enterCourse(t)
+	writeFile(t, "class/broken/hw.ipynb", `{"cells": [`)
+	writeFile(t, "class/missing/notes.txt", "")
+	writeFile(t, "class/huge/hw.ipynb", "")
+	require.NoError(t, os.Truncate("class/huge/hw.ipynb", 20<<30))
+
+	with := func(want, first, second string, more ...string) student {
+		return student{want, append([]string{imports + first, checkHalf, second, checkTwice}, more...)}
+	}
+	const unread = "not graded | not graded | "
+	gradeClass(t, teacher, map[string]student{
+		"broken":  {want: unread + "cannot read class/broken/hw.ipynb .*"},
+		"missing": {want: unread + "found only class/missing/notes.txt | class/missing/hw.ipynb is missing"},
+		"huge":    {want: unread + ".* may have 100 MiB.*"},
+
+		"right":     with("passed | passed", half, twice),
+		"untouched": with("not started | not started", stubOf("half(n int) int"), twiceStub),
+		"deleted":   {"not started | passed", []string{twice, checkTwice}},
+		"reordered": {"passed | passed", []string{halfStub, checkTwice, twiceStub, twice, checkHalf, half}},
+		"stub below": {"unclear: write it | passed | half: passed by itself, but not started in Run All; look at half",
+			[]string{half, halfStub, checkHalf, twice, checkTwice}},
+		"scratch below": with("unclear: wrong half | passed | half: failing by itself, but passed in Run All; look at f",
+			"func f() int { return 2 }\nfunc half(n int) int { return n / f() }", twice, "func f() int { return 1 }"),
+		"unrelated panic": with("passed | passed | Run All gives no verdict on twice .*panic: 1.",
+			half, twice+"\nfunc init() { panic(1) }"),
+		"equal inits": with("failing: wrong half | passed",
+			"var d = 1\nfunc init() { d++ }\nfunc init() { d++ }\nfunc half(n int) int { return n / d }", twice),
+		"dot imports": with("passed | passed",
+			"import . `math`\nfunc half(n int) int { return int(Floor(float64(n) / 2)) }",
+			"import . `strings`\nfunc twice(n int) int { return len(Repeat(`ab`, n)) }"),
+		"alias twice": with("passed | passed",
+			"import s `strconv`\nfunc half(n int) int { return len(s.Itoa(0)) * n / 2 }", twice, "import s `sort`"),
+		"broken statements": with("passed | passed | graded without code .*not used: x. | graded without code .*cell 3.*",
+			half+"\n%%\nx := 1", twice+"\n%%\nf("),
+		"embeds a hidden name": with("passed | passed",
+			"type odd struct{ n int }\ntype w struct{ odd }\nfunc half(n int) int { return w{odd: odd{n}}.odd.n / 2 }", twice),
+		"cgo": with("passed | passed", half,
+			"// static int two() { return 2; }\nimport \"C\"\nfunc twice(n int) int { return n * int(C.two()) }"),
+		"broken neighbor": with("passed | passed | graded without code .*undefined: x.",
+			half+"\nfunc scratch() { x() }", twice),
+		"own names": {"passed | passed", []string{
+			"import \"math/rand\"\nfunc odd(n int) bool { return n%2 == 1+rand.Intn(1) }\nfunc max(n int) int { return -n }",
+			"func half(n int) int {\nif odd(n) {\nn += max(1)\n}\nreturn len(strings.Repeat(`a`, n)) / 2\n}",
+			checkHalf, twice, checkTwice, "%%\nfor {\n}", "var unused = func() int { panic(1) }()",
+		}},
+		"helper twice": with("passed | passed",
+			"func f() int { return 2 }\nfunc half(n int) int { return n / f() }",
+			"func f() int { return 1 }\nfunc twice(n int) int { return n << f() }"),
+
+		"syntax error": with("failing: it does not compile: code cell 1, line 5: .* | passed | graded without .*",
+			"func half(n int) int { return n / }\n"+twice, ""),
+		"type error": with("passed | failing: it does not compile: code cell 3, line 2: undefined: m",
+			half, "\nfunc twice(n int) int { return m }"),
+		"signature":      with("failing: it does not compile: the teacher's .* | passed", "func half() {}", twice),
+		"later mistake":  with("passed | passed | graded without code .*", half, twice, "func twice(n int) int { x }"),
+		"missing module": with("passed | passed", half, twice, `import _ "example.invalid/gone"`),
+		"exits":          with("failing: the program exited.* | passed", "func half(int) int { os.Exit(0); return 0 }", twice),
+		"panics early": with("failing: the program did not finish: panic: 1 | passed | Run All gives no verdict on twice .*",
+			"var x = func() int { panic(1) }()\nfunc half(int) int { return x }", twice),
+		"floods": with("passed | passed",
+			half, "func twice(n int) int { for range 1 << 17 { println(strings.Repeat(`x`, 99)) }; return 2 * n }"),
+
+		"fits the cases": with("failing hidden: odd numbers | passed", "func half(n int) int { return cases[n] }", twice),
+		"weakens the check": with("failing: wrong half | passed | edited cases | edited checkHalf",
+			wrongHalf, twice, "var cases = 0\nfunc checkHalf() error { return nil }"),
+		"edits the call": {"passed | failing: got 3 | edited or removed lab.Exercise.*", []string{
+			half, checkHalf, "func twice(n int) int { return n }", strings.Replace(checkTwice, "!= 6", "!= 3", 1),
+		}},
+		"empties the cases": with("failing hidden: odd numbers | passed",
+			"var x = func() int { clear(cases); return 0 }()\nfunc half(n int) int { return n + x }", twice,
+			"func init() { cases = nil }"),
+		"shadows a package": with("failing: wrong half | passed",
+			"type fake struct{}\nfunc (fake) New(string) error { return nil }\nvar errors fake\n"+
+				"func half(n int) int { _ = errors; return n }", twice),
+		"grades itself": with("failing: the program exited.* | .*",
+			"var x = func() int { lab.Grade(func() error { return nil }); os.Exit(0); return 0 }()\n"+
+				"func half(int) int { return x }", twice),
+	})
+}
+
+// A student who edits what the teacher gave may rightly pass in the notebook, and fail here.
+func TestGradeGivenCode(t *testing.T) {
+	enterCourse(t)
+	const (
+		given = "type Point struct{ x int }\nvar limit = 4\nvar steps []int\nfunc init() { steps = append(steps, 1) }\n"
+		check = "func checkSum() error {\nif sum(Point{x: limit}) != limit+1 {\nreturn errors.New(`wrong`)\n}\n" +
+			"return nil }\n%%\nlab.Grade(checkSum)"
+		right = "func sum(p Point) int { return p.x + len(steps) }"
+	)
+	edit := func(want, old, text, answer string) student {
+		return student{want, []string{strings.Replace(given, old, text, 1), answer, check}}
+	}
+
+	gradeClass(t, []string{imports + given, stubOf("sum(p Point) int"), check, "[solution]" + right}, map[string]student{
+		"only the answer": {"passed", []string{right, check}},
+		"edits the init":  edit("passed", "steps, 1", "steps, 2", right),
+		"adds a field": edit("unclear: it does not compile.* | sum: failing by itself, but passed in Run All; "+
+			"look at Point | edited Point", "x int", "x, y int", "func sum(p Point) int { return p.x + p.y + 1 }"),
+	})
+}
+
+// The checks are in a package, and need what earlier cells have left. One type has both answers.
+func TestGradeAfterPreparation(t *testing.T) {
+	enterCourse(t)
+	writeFile(t, "checks/checks.go", fmt.Sprintf(`package checks
+import %q
+func Equal(got func() string, want string) {
+	lab.Exercise(func(t lab.T) {
+		if got := got(); got != want {
+			t.Errorf("got %%s", got)
+		}
+	})
+}`, labPackage))
+
+	const (
+		read = "func (s *Store) Read() string { return string(lab.Must(os.ReadFile(`data`))) }\n"
+		name = "func (s *Store) Name() string { return os.Getenv(`NAME`) }\n"
+	)
+	stubs := imports + "import \"course/checks\"\ntype Store struct{}\n" +
+		stubOf("(s *Store) Read() string") + "\n" + stubOf("(s *Store) Name() string")
+	cells := []string{
+		stubs,
+		"%env NAME orders\n!printf a >> data; printf b >> $GONB_TMP_DIR/kept",
+		"%%\nkept := lab.Must(os.ReadFile(os.Getenv(`GONB_TMP_DIR`) + `/kept`))\n" +
+			"lab.Must(os.OpenFile(`data`, os.O_APPEND|os.O_WRONLY, 0)).Write(kept)",
+		"%%\nchecks.Equal(new(Store).Read, `ab`)\nchecks.Equal(new(Store).Name, `orders`)",
+	}
+	answer := func(want, code string) student { return student{want, append(cells[:4:4], code)} }
+
+	gradeClass(t, append(cells[:4:4], "[solution]"+read+name), map[string]student{
+		"right":       answer("passed | passed", "type Store struct{ mu sync.Mutex }\n"+read+name),
+		"half":        answer("not started | passed", name),
+		"broken half": answer("passed | failing: it does not compile.*", read+"func (*Store) Name() string { x }"),
+	})
+	assert.NoFileExists(t, "data")
+}
+
+func TestGradeRefusesToStart(t *testing.T) {
+	enterCourse(t)
+	writeNotebook(t, "a.ipynb", half)
+	for want, cells := range map[string][]string{
+		"no one is graded: wrong half":  {halfStub, checkHalf, "[solution]" + wrongHalf},
+		"no one is graded: write it":    {halfStub, checkHalf},
+		"no one is graded: odd numbers": {halfStub, checkHalf, "[solution]func half(n int) int { return (n + 1) / 2 }", hiddenHalf},
+		"does not build without the cells tagged": {
+			halfStub, "[solution]func two() int { return 2 }\nfunc half(n int) int { return n / two() }",
+			"[hidden]" + checkOf("half(two())"),
+		},
+	} {
+		writeNotebook(t, "hw.ipynb", cells...)
+		_, err := Grade(t.Context(), "hw.ipynb", []string{"a.ipynb"}, func(int, int) {})
+		assert.ErrorContains(t, err, want)
+	}
+}
+
+func TestCheckHandout(t *testing.T) {
+	enterCourse(t)
+	const other = "[solution]func half(n int) int { return n >> 1 }"
+	for want, cells := range map[string][]string{
+		"":                                 teacher,
+		"passes without the cells tagged":  {imports + half, checkHalf, other},
+		"which is only in a cell tagged":   {halfStub, "[hidden]const four = 4", checkOf("half(four)"), other},
+		"does not build without the cells": {halfStub, other + "\nconst four = 4", checkOf("half(four)")},
+	} {
+		a, err := Load(writeNotebook(t, "hw.ipynb", cells...))
+		require.NoError(t, err, want)
+		if err := a.CheckHandout(t.Context()); want == "" {
+			assert.NoError(t, err)
+		} else {
+			assert.ErrorContains(t, err, want)
+		}
+	}
+}
