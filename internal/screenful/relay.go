@@ -62,6 +62,7 @@ func serve(inputs [2]io.Reader, outputs [2]io.Writer, answers io.Writer) {
 			l.mute()
 			answer = 1
 		default:
+			l.endLine() // or the verdict would follow a debugging print on its line
 			l = nil
 		}
 		_, _ = answers.Write([]byte{answer})

@@ -70,6 +70,12 @@ var programs = map[string]func(){
 		Begin()()
 		Print("next verdict\n")
 	},
+	"unfinished": func() {
+		end := Begin()
+		fmt.Print("debug")
+		end()
+		Print("verdict\n")
+	},
 	"silent": func() {
 		end := Begin()
 		Abandon()
@@ -103,6 +109,11 @@ var hundredLines = numbers(1, 20) + "[60 more lines of output (180 bytes) are om
 func TestOnlyAGradersOutputIsLimited(t *testing.T) {
 	stdout, _ := run(t, "graders")
 	assert.Equal(t, strings.Repeat(numbers(1, 100)+hundredLines+"verdict\n", 2), stdout)
+}
+
+func TestVerdictStartsALine(t *testing.T) {
+	stdout, _ := run(t, "unfinished")
+	assert.Equal(t, "debug\nverdict\n", stdout)
 }
 
 func TestStandardErrorIsLimited(t *testing.T) {
