@@ -50,7 +50,7 @@ SEEDS ?= 2000
 CHAOS ?= 10m
 
 .DEFAULT_GOAL := help
-.PHONY: help notebook rerun phase start exercise broker lessons reset test test-all test-race test-exhaustive test-portable test-stalls test-kernel test-newest playground test-playground test-webkit test-firefox lint-js js-tools
+.PHONY: help notebook rerun phase start exercise broker lessons reset test test-all test-race test-exhaustive test-portable test-stalls test-kernel test-jupyterlab test-newest playground test-playground test-webkit test-firefox lint-js js-tools
 .PHONY: kernel need-go check vet-darwin cross packages book kafka lint pins pin-go need-gcc tools install-kernel linter weave unweave
 .PHONY: bench compare crash mutants simulate swarm chaos upgrade judges fuzz module clean
 
@@ -152,6 +152,10 @@ test-kernel: tools ## every notebook against its stored outputs, also in stock G
 	$(GO) run ./tutorials/weave -paste
 	"$(BUILD)/venv/bin/python" -m unittest discover -s notebooks/kernel -p '*_test.py'
 	"$(BUILD)/venv/bin/python" -m unittest discover -s tools -p '*_test.py'
+
+test-jupyterlab: tools js-tools ## test the kernel's extension in JupyterLab, in Chromium
+	@test -n "$(CHROMIUM)" || { echo "Chromium was not found; install it, or run: make test-jupyterlab CHROMIUM=/path/to/chrome"; exit 1; }
+	CHROMIUM="$(CHROMIUM)" NODE_PATH="$(BUILD)/js/node_modules" node notebooks/kernel/extension_test.cjs
 
 test-newest: need-go ## make test and test-kernel with the newest release of Go
 	version=$$(go list -m -f '{{.Version}}' go@latest) && export GOTOOLCHAIN="go$$version" && \

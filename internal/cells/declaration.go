@@ -12,7 +12,7 @@ import (
 
 // A Declaration is what the kernel remembers as a unit: a function, a type, a variable, the
 // variables that one call initializes, a block of constants, or an import "C" with its C code.
-// It is not changed once a Memory has it.
+// It is not changed once a Record has it.
 type Declaration struct {
 	Kind token.Token // IMPORT, TYPE, CONST, VAR or FUNC
 	// Keys are its names for %ls and %rm, of which it has at least one. That of a method is
@@ -28,16 +28,25 @@ type Declaration struct {
 	Uses       map[string]bool // its identifiers, and its selectors as "x.Sel" and ".Sel"
 
 	nameless bool
-	offsets  []int        // of Names in Text, for constants and variables
-	origin   string       // the ID of its cell
-	grader   *Declaration // the statements that grade a function
-	needs    []string     // the remembered names that such statements use
+	offsets  []int // of Names in Text, for constants and variables
 }
 
 // IsInit reports whether d is an init function. Those named init_… are too.
 func (d *Declaration) IsInit() bool {
 	f, ok := d.Node.(*ast.FuncDecl)
 	return ok && f.Recv == nil && (f.Name.Name == "init" || strings.HasPrefix(f.Name.Name, "init_"))
+}
+
+// DisplayName returns the name of d in a sentence.
+func (d *Declaration) DisplayName() string {
+	name, method, _ := strings.Cut(d.Keys[0], "~")
+	switch {
+	case d.Receiver != "":
+		return name + "." + method
+	case name == "_":
+		return d.Kind.String() + " _"
+	}
+	return name
 }
 
 // Declarations returns the declarations of the cell with that number, other than Main.

@@ -1,34 +1,69 @@
 package cells
 
 import (
+	"cmp"
 	"go/ast"
 	"go/token"
 	"go/types"
 	"slices"
+	"strings"
 )
 
-// setGraders gives each function of a cell the statements that grade it: the cell's own, if they
-// name it and call lab.Grade or lab.Exercise, or else those of the function that it replaces. A cell
-// without statements runs these, so an answer in a new cell gets its verdict.
-func (m Memory) setGraders(own []*Declaration, main *Declaration) {
-	grades := main != nil && (main.Uses["lab.Grade"] || main.Uses["lab.Exercise"])
+// A grader is the statements that grade a function. It passes to each function that replaces that
+// one, and a cell without statements runs it, so an answer in a new cell gets its verdict.
+type grader struct {
+	main  *Declaration
+	stub  *Declaration // the function in the grader's cell
+	needs []string     // the declared names that main uses
+}
+
+// grades reports whether some statements, which may be nil, grade d.
+func grades(main, d *Declaration, imports []Import) bool {
+	return main != nil && d.Kind == token.FUNC && d.Names != nil && main.Uses[d.Names[0]] &&
+		Grades(main.Uses, imports)
+}
+
+// setGrader gives a cell's functions its statements, if those grade them.
+func (s *scope) setGrader(own []*definition, main *Declaration) {
 	for _, d := range own {
-		if d.Kind != token.FUNC || d.Names == nil {
-			continue
-		}
-		if grades && main.Uses[d.Names[0]] {
-			d.grader = main
+		if !grades(main, d.Declaration, s.imports) {
 			continue
 		}
 
-		// Statements that the reader has deleted from this very cell must not come back.
-		for _, old := range m.declarations {
-			if old.grader != nil && old.grader.origin != d.origin && old.Keys[0] == d.Keys[0] &&
-				slices.Equal(signature(old), signature(d)) {
-				d.grader = old.grader
+		d.grader = &grader{main: main, stub: d.Declaration}
+		for name := range main.Uses {
+			if s.lookup(name) != nil {
+				d.grader.needs = append(d.grader.needs, name)
 			}
 		}
 	}
+}
+
+// removeGraders reports whether there were any.
+func (s *scope) removeGraders() (found bool) {
+	for _, d := range s.definitions {
+		found = found || (d.Declaration != nil && d.grader != nil)
+		d.grader = nil
+	}
+	return found
+}
+
+// graderOf returns the statements that grade a function of a cell. If there are none because the
+// function has another signature than its stub, it returns that stub. A grader does not count if it
+// needs a declaration that %rm has removed.
+func (s *scope) graderOf(cell int) (main, unmatched *Declaration) {
+	lacks := func(name string) bool { return s.lookup(name) == nil }
+	for _, d := range s.definitions {
+		if d.Declaration == nil || d.Cell != cell || d.grader == nil ||
+			slices.ContainsFunc(d.grader.needs, lacks) {
+			continue
+		}
+		if slices.Equal(signature(d.grader.stub), signature(d.Declaration)) {
+			return d.grader.main, nil
+		}
+		unmatched = cmp.Or(unmatched, d.grader.stub)
+	}
+	return nil, unmatched
 }
 
 // signature returns the types of a function's parameters, an empty string, and those of its results.
@@ -47,39 +82,45 @@ func signature(function *Declaration) (list []string) {
 	return list
 }
 
-// graderOf returns the statements that grade a function of the cell, or nil. They must not need a
-// declaration that %rm has removed since.
-func (m Memory) graderOf(cell int) *Declaration {
-	for _, d := range m.declarations {
-		if d.Cell == cell && d.grader != nil && !slices.ContainsFunc(d.grader.needs, m.lacks) {
-			return d.grader
+// PastedOver returns the cell with what it lacks of an exercise's cell: imports, other declarations,
+// and the statements that grade it. It reports false unless the cell has the graded function, and
+// neither statements nor commands.
+func (x *Syntax) PastedOver(exercise *Syntax) (text string, ok bool) {
+	if x.Main != nil || x.Commands != nil {
+		return "", false
+	}
+	has := map[string]bool{}
+	for _, i := range Imports(x.File) {
+		has[i.Key()] = true
+	}
+	for _, d := range x.Declarations(0) {
+		for _, key := range d.Keys {
+			has[key] = true
 		}
 	}
-	return nil
-}
 
-func isGraded(d *Declaration) bool { return d.grader != nil }
-
-func (m Memory) withoutGraders() Memory {
-	m.declarations = slices.Clone(m.declarations)
-	for i, d := range m.declarations {
-		m.declarations[i] = new(*d)
-		m.declarations[i].grader = nil
-	}
-	return m
-}
-
-func (m Memory) lacks(name string) bool {
-	declares := func(d *Declaration) bool { return slices.Contains(d.Names, name) }
-	return !slices.ContainsFunc(m.declarations, declares)
-}
-
-// namesUsedBy returns the remembered names that some statements use.
-func (m Memory) namesUsedBy(main *Declaration) (names []string) {
-	for name := range main.Uses {
-		if !m.lacks(name) {
-			names = append(names, name)
+	var imports string
+	for _, i := range Imports(exercise.File) {
+		if !has[i.Key()] {
+			imports += "import " + i.String() + "\n"
 		}
 	}
-	return names
+	parts := []string{imports, strings.Join(x.Lines, "\n")}
+
+	main := exercise.statements(0)
+	for _, d := range exercise.Declarations(0) {
+		if slices.ContainsFunc(d.Keys, func(key string) bool { return has[key] }) {
+			ok = ok || grades(main, d, Imports(exercise.File))
+		} else {
+			parts = append(parts, d.Doc+d.Text)
+		}
+	}
+	if !ok {
+		return "", false
+	}
+
+	for _, part := range parts {
+		text += strings.TrimSpace(part) + "\n\n"
+	}
+	return strings.TrimSpace(text + "%%\n" + main.Text), true
 }

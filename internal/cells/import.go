@@ -69,36 +69,85 @@ var twins = map[string]struct {
 }
 
 // SetImports gives the program the imports that goimports has chosen for it. It fails if goimports
-// has picked one at random.
+// has picked one at random, or if one would change what another cell's declaration means.
 func (p *Program) SetImports(chosen []Import) error {
+	implied := map[string]string{}
 	for _, i := range chosen {
-		name := i.Identifier()
-		twin := twins[name]
-		if !slices.Contains(twin.paths, i.Path) || slices.Contains(p.Imports, i) {
-			continue
+		if err := cmp.Or(p.checkTwins(i), p.checkSwap(i)); err != nil {
+			return err
 		}
-
-		decides := func(member string) bool {
-			return !slices.Contains(strings.Fields(twin.members), member)
-		}
-		if !slices.ContainsFunc(p.packageMembers(name), decides) {
-			return fmt.Errorf("%s could be %q or %q; import the one that you mean",
-				name, twin.paths[0], twin.paths[1])
+		// The members that both versions of math/rand have do the same.
+		if !slices.Contains(p.Imports, i) && !strings.HasPrefix(i.Path, "math/rand") {
+			implied[i.Identifier()] = i.Path
 		}
 	}
+
+	p.record.implied = implied
 	p.Imports = chosen
 	return nil
 }
 
-// packageMembers returns the members that the program selects from the package of that name. Like
-// goimports, it does not count those of a variable.
-func (p *Program) packageMembers(name string) (members []string) {
+func (p *Program) checkTwins(i Import) error {
+	name := i.Identifier()
+	twin := twins[name]
+	if !slices.Contains(twin.paths, i.Path) || slices.Contains(p.Imports, i) {
+		return nil
+	}
+
 	var code strings.Builder
 	for piece := range p.Pieces() {
 		code.WriteString(piece.Text)
 	}
+	decides := func(member string) bool { return !slices.Contains(strings.Fields(twin.members), member) }
+	if slices.ContainsFunc(packageMembers(code.String(), name), decides) {
+		return nil
+	}
+	return fmt.Errorf("%s could be %q or %q; import the one that you mean",
+		name, twin.paths[0], twin.paths[1])
+}
 
-	file, _ := parser.ParseFile(token.NewFileSet(), "", packageClause+code.String(), 0)
+// checkSwap refuses an import whose name is another package in a declaration of another cell. A
+// program is one file, so the name cannot be both.
+func (p *Program) checkSwap(i Import) error {
+	name := i.Identifier()
+	log := p.scope.importLog
+	var changes []int // the entries of log that have the name
+	for at, other := range log {
+		if other.Identifier() == name {
+			changes = append(changes, at)
+		}
+	}
+
+	for _, d := range p.scope.definitions {
+		if d.Declaration == nil || d.record == p.record || !d.Uses[name] {
+			continue
+		}
+
+		// The package is the one imported above d, or else the one that goimports chose for d. If
+		// there is neither, the importing cell has run again since, and is the next to import it.
+		var meant string
+		seen, _ := slices.BinarySearch(changes, d.importsSeen)
+		if seen > 0 {
+			meant = log[changes[seen-1]].Path
+		}
+		meant = cmp.Or(meant, d.record.implied[name])
+		if meant == "" && seen < len(changes) {
+			meant = log[changes[seen]].Path
+		}
+
+		if meant != "" && meant != i.Path && packageMembers(d.Text, name) != nil {
+			return fmt.Errorf("%s is %q in %s, so it cannot also be %q; "+
+				"import one of them under another name, as in: import %[1]s2 %[4]q",
+				name, meant, d.DisplayName(), i.Path)
+		}
+	}
+	return nil
+}
+
+// packageMembers returns the members that some declarations select from the package of that name.
+// Like goimports, it does not count those of a variable.
+func packageMembers(code, name string) (members []string) {
+	file, _ := parser.ParseFile(token.NewFileSet(), "", packageClause+code, 0)
 	for n := range ast.Preorder(file) {
 		selector, ok := n.(*ast.SelectorExpr)
 		if !ok {

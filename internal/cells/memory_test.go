@@ -24,11 +24,6 @@ func run(t *testing.T, texts ...string) (p *Program, refusal error) {
 			continue
 		}
 
-		if id, ok := strings.CutPrefix(text, "delete "); ok {
-			m = m.WithoutCell(id + ": ")
-			continue
-		}
-
 		id := label.FindString(text)
 		x, err := Split(text[len(id):]).Parse()
 		require.NoError(t, err, text)
@@ -56,10 +51,12 @@ func assertRemembers(t *testing.T, want string, texts ...string) {
 	assert.Equal(t, want, strings.Join(got, " | "), texts)
 }
 
-func TestMovedCellIsInitializedOnce(t *testing.T) {
-	const cell = "var n, _ = 0, f()\nfunc init() { n++ }"
-	assertRemembers(t, "n = 0 | func init() { n-- }", "a: "+cell, "func init() { n-- }", "delete a")
-	assertRemembers(t, "n = 0 | _ = f() | func init() { n++ }", "a: "+cell, "delete a", "b: "+cell)
+func TestCellThatRunsAgainReplacesAllThatItDeclared(t *testing.T) {
+	const cell = "import \"os\"\ntype T int\nconst C = 1\nvar v = f()\nfunc (T) String() {}\nfunc init() {}"
+	assertRemembers(t, "type T int", "x: "+cell, "x: type T int")
+	assertRemembers(t, "v = 1", "var v = 1", "x: var v = 2", "x: %%\nf()")
+	assertRemembers(t, "v = 1", "x: var v = 1", "var v = 2", "x: var v = 1")
+	assertRemembers(t, "v = 1", "x: var v = 1", "%rm v", "x: var v = 1")
 }
 
 func TestOrderOfVariables(t *testing.T) {
@@ -69,6 +66,7 @@ func TestOrderOfVariables(t *testing.T) {
 		"z = 2 | y = 1 | a = 3":              {"var y, z = 1, 2", "var a = 3", "var z, y = 2, 1"},
 		"a = 2 | m = 3 | z = 4":              {"var z = 1", "var a = 2", "var m, z = 3, 4"},
 		"m = 3 | z = 4 | a = 2":              {"x: var z = 1", "var a = 2", "x: var m, z = 3, 4"},
+		"z = 1 | a = 2":                      {"x: var z = 1", "var a = 2", "x: var z = 1"},
 		"a = 2 | b = 3 | z = 4":              {"var z = 1", "var a = 2", "%rm z", "var b, z = 3, 4"},
 		"_ = f() | _ = f()":                  {"var _, _ = f(), f()", "var _ = f()\nvar _ = f()"},
 		"_ = f(`a b`) | _ = f(`ab`)":         {"var _ = f(`a b`)", "var _ = f(`ab`)"},
@@ -96,7 +94,7 @@ func TestConstants(t *testing.T) {
 	assertRemembers(t, "const (_, Green = iota, iota; Blue, _) | const Red = 7",
 		block, "const Red = 7", "%rm Black")
 	assertRemembers(t, "const Red = 7", "x: "+block, "x: const Red = 7")
-	assertRemembers(t, block+" | const Other = 7", "x: "+block, "x: const Other = 7")
+	assertRemembers(t, "const Other = 7", "x: "+block, "x: const Other = 7")
 	assertRemembers(t, block, block, "const Green = 7", block)
 	assertRemembers(t, "const (_ = iota; A) | const (_ = iota; B)",
 		"const (_ = iota; A)", "const (_ = iota; B)")

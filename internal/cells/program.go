@@ -1,7 +1,6 @@
 package cells
 
 import (
-	"cmp"
 	"go/token"
 	"iter"
 	"slices"
@@ -14,13 +13,28 @@ type Program struct {
 	Imports      []Import // all that are remembered, until SetImports is called
 	Declarations []*Declaration
 	Main         *Declaration // its Text is the body; nil if the program has no statements
-	parsesFlags  bool
+	// Unmatched is the stub of an exercise whose grader does not run, because the cell's answer has
+	// another signature.
+	Unmatched *Declaration
+
+	parsesFlags bool
+	scope       *scope
+	record      *Record // the cell's
 }
 
 // Program returns the program of the cell that was added to m last.
 func (m Memory) Program(x *Syntax, cell int) *Program {
-	p := &Program{Cell: cell, Imports: m.imports, Declarations: slices.Clone(m.declarations)}
-	p.Main = cmp.Or(x.statements(cell), m.graderOf(cell))
+	s := m.merge()
+	p := &Program{Cell: cell, Imports: s.imports, Main: x.statements(cell), scope: s}
+	if n := len(m.records); n > 0 {
+		p.record = m.records[n-1].Record
+	}
+	for _, d := range s.inOrder() {
+		p.Declarations = append(p.Declarations, d.Declaration)
+	}
+	if p.Main == nil {
+		p.Main, p.Unmatched = s.graderOf(cell)
+	}
 
 	hidesFlag := func(d *Declaration) bool { return slices.Contains(d.Names, "flag") }
 	p.parsesFlags = (x.Main == nil || x.MainLines != nil) &&

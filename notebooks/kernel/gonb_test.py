@@ -77,11 +77,29 @@ class ChangesTest(KernelCase):
         cell, _ = self.run_cell('func init() { fmt.Print("c") }', "first")
         self.assertEqual(text_of(cell), "cb")
 
-    def test_moved_cell_runs_its_init_once(self):
+    def test_cell_that_is_no_longer_go_declares_nothing(self):
         self.start()
-        cell = "var n int\nfunc init() { n++ }\n%%\nfmt.Println(n)"
-        self.run_cell(cell, "a")
-        self.assertEqual(text_of(self.run_cell(cell, "b", deleted=["a"])[0]), "1\n")
+        self.run_cell('func init() { fmt.Print("a") }', "first")
+        self.run_cell("%%bash\ntrue", "first")
+        self.assertEqual(text_of(self.run_cell('%%\nfmt.Print("b")', "second")[0]), "b")
+
+    def test_note_is_not_compared(self):
+        self.start()
+        texts = {"a": "const n = 1", "b": "%%\nfmt.Println(n)", "c": "const n = 2"}
+        self.send_cells(**texts)
+        saved = {name: self.run_cell(texts[name], name, keeps_displays=True)[0] for name in "abcb"}
+
+        note, printed = saved["b"].outputs
+        self.assertRegex(note.data["text/plain"], r"^Note: cell \[3\] below redefines n")
+        self.assertEqual(printed.text, "1\n")
+        self.assert_generated_test_passes(nbformat.v4.new_notebook(cells=list(saved.values())), dict(os.environ))
+
+    def test_rich_outputs_are_all_shown(self):
+        self.start()
+        rows = 'import "github.com/janpfeifer/gonb/gonbui"\n%%\nfor range 300 { gonbui.DisplayMarkdown("row;") }\n'
+        holder = 'exec.Command("sh", "-c", `exec 3> "$GONB_PIPE"; sleep 605 &`).Run()'
+        for code in (rows, rows + holder):
+            self.assertEqual(self.execute(code, displays=True).count("row;"), 300, code)
 
     def test_older_language_version_applies(self):
         self.start()
@@ -144,7 +162,8 @@ class ChangesTest(KernelCase):
         fmt.Println("started")
         child.Wait()"""
         cell, _ = self.run_cell(code, "a", interrupt_at="started")
-        self.assertEqual(errors_of(cell), ["signal: interrupt"])
+        self.assertEqual(errors_of(cell), ["the cell was interrupted"])
+        self.assertEqual(text_of(cell, "stderr"), "^C\nsignal: interrupt\n")
 
         self.assert_exit({pid: args for pid, args in self.kernel_processes().items() if "sleep 602" in args})
         self.assertEqual(self.execute('%%\n_, err := net.Dial("tcp", lab.Broker("kept"))\nfmt.Print(err)'), "<nil>")

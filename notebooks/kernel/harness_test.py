@@ -62,10 +62,16 @@ class KernelCase(unittest.TestCase):
             self.assertLess(time.monotonic(), deadline, [started[pid] for pid in left])
             time.sleep(0.1)
 
-    def run_cell(self, code, cell_id, typed=(), interrupt_at=None, deleted=()):
+    def send_cells(self, **texts):
+        """Tell the kernel the notebook's cells, by ID, as extension.js does."""
+        content = {"code": "", "silent": True, "store_history": False}
+        cells = [{"id": cell_id, "text": text} for cell_id, text in texts.items()]
+        self.client.shell_channel.send(self.client.session.msg("execute_request", content, metadata={"logbookCells": cells}))
+
+    def run_cell(self, code, cell_id, typed=(), interrupt_at=None, keeps_displays=False):
         """Run a cell as JupyterLab does, and return it as it would be saved, with the prompts of its boxes."""
         content = {"code": code, "silent": False, "store_history": True, "allow_stdin": True}
-        request = self.client.session.msg("execute_request", content, metadata={"cellId": cell_id, "deletedCells": list(deleted)})
+        request = self.client.session.msg("execute_request", content, metadata={"cellId": cell_id})
         self.client.shell_channel.send(request)
 
         cell, prompts = nbformat.v4.new_code_cell(code, execution_count=1), []
@@ -85,7 +91,7 @@ class KernelCase(unittest.TestCase):
                 continue
             if message["content"].get("execution_state") == "idle":
                 return cell, prompts
-            if message["msg_type"] in ("stream", "error"):
+            if message["msg_type"] in ("stream", "error") or (keeps_displays and message["msg_type"] == "display_data"):
                 cell.outputs.append(nbformat.v4.output_from_msg(message))
             if interrupt_at and interrupt_at in message["content"].get("text", ""):
                 self.manager.interrupt_kernel()

@@ -37,6 +37,22 @@ class InstallTest(unittest.TestCase):
                 self.assertTrue(part.done(), part.error)
                 subprocess.run([python, "--version"], check=True, capture_output=True)
 
+    def test_environment_can_replace_itself(self):
+        with tempfile.TemporaryDirectory() as directory:
+            root = pathlib.Path(directory)
+            (root / "notebooks").mkdir()
+            (root / "notebooks" / "requirements.txt").touch()
+            (root / "tools").symlink_to(install.ROOT / "tools")
+            python = root / "venv" / "bin" / "python"
+            subprocess.run([sys.executable, "-m", "venv", "--without-pip", root / "venv"], check=True)
+
+            script = (
+                "import install, pathlib, sys; install.ROOT = install.BUILD = pathlib.Path(sys.argv[1]);"
+                "install.install_jupyter(install.Part('test', 'stamp', [], print))"
+            )
+            subprocess.run([python, "-c", script, root], cwd=install.HERE, check=True)
+            subprocess.run([python, "-m", "pip", "--version"], check=True, capture_output=True)
+
     def test_tools_are_rebuilt_for_another_go(self):
         with tempfile.TemporaryDirectory() as directory:
             part = install.GoPart("test", f"{directory}/stamp", [], lambda part: None)
@@ -74,6 +90,12 @@ class RegisterTest(unittest.TestCase):
         self.assertEqual(self.launch(self.spec), f"{self.root}/notebooks/kernel/kernel --kernel {{connection_file}}\n{os.defpath}:{self.dir}/go bin\n")
         shutil.rmtree(self.root / ".build")
         self.assertIn("make install-kernel", self.launch(self.spec))
+
+    def test_jupyterlab_finds_the_registered_extension(self):
+        self.register()
+        env = {**os.environ, "JUPYTER_DATA_DIR": str(self.dir / "my data"), "JUPYTER_PATH": ""}
+        listed = subprocess.run([sys.executable, "-m", "jupyterlab.labextensions", "list"], env=env, capture_output=True, text=True)
+        self.assertRegex(listed.stderr, r"logbook-kernel v1\.0\.0 .*enabled.* .*OK")
 
     def test_spec_works_if_it_is_copied_or_the_checkout_moves(self):
         own = pathlib.Path(".build/jupyter/kernels/logbook")

@@ -33,10 +33,8 @@ type ahead struct {
 
 type lesson struct {
 	name  string
-	cells []lessonCell
+	cells []Cell
 }
-
-type lessonCell struct{ id, text string }
 
 // Open starts to build the first cells of a notebook, if it has the name of a lesson.
 func (s *Session) Open(notebook string) {
@@ -59,15 +57,15 @@ func (s *Session) Pause() {
 
 // Resume starts to build the cells that follow the one that has just run, if that is in a lesson.
 // The caller must have called Open and Pause.
-func (s *Session) Resume(id, text string) {
-	s.buildAhead(func(a *ahead) { a.follow(lessonCell{id, text}) })
+func (s *Session) Resume(ran Cell) {
+	s.buildAhead(func(a *ahead) { a.follow(ran) })
 }
 
 // follow moves on to the cell after ran. An edited cell is known by its ID, which is unique only
 // within a lesson.
-func (a *ahead) follow(ran lessonCell) {
-	hasText := func(c lessonCell) bool { return strings.TrimSpace(c.text) == strings.TrimSpace(ran.text) }
-	hasID := func(c lessonCell) bool { return c.id == ran.id }
+func (a *ahead) follow(ran Cell) {
+	hasText := func(c Cell) bool { return strings.TrimSpace(c.Text) == strings.TrimSpace(ran.Text) }
+	hasID := func(c Cell) bool { return c.ID == ran.ID }
 	if i := slices.IndexFunc(a.lesson.cells, hasID); i >= 0 {
 		a.next = i + 1
 		return
@@ -90,7 +88,7 @@ func (s *Session) buildAhead(locate func(*ahead)) {
 		running.Wait()
 	}))
 
-	memory, number := s.memory, len(s.counts)
+	memory, number := s.view.memory, len(s.builds)
 	running.Go(func() {
 		locate(&s.ahead)
 		select {
@@ -106,17 +104,17 @@ func (s *Session) buildAhead(locate func(*ahead)) {
 
 // buildCells builds the programs that some cells would have if they ran next, with IDs and numbers
 // as Build would give them. It stops at the first that fails.
-func buildCells(ctx context.Context, config Config, m cells.Memory, number int, list []lessonCell) {
+func buildCells(ctx context.Context, config Config, m cells.Memory, number int, list []Cell) {
 	b := &builder{Config: config, isAhead: true}
 	b.Output = filepath.Join(config.Dir, ".ahead")
 	defer os.Remove(b.Output)
 
 	for i, c := range list {
-		x, err := cells.Split(c.text).Parse()
+		x, err := cells.Split(c.Text).Parse()
 		if err != nil {
 			return
 		}
-		if m, err = m.With(x, cells.Run{Number: number + i, ID: c.id}); err != nil {
+		if m, err = m.With(x, cells.Run{Number: number + i, ID: c.ID}); err != nil {
 			return
 		}
 
@@ -149,7 +147,7 @@ func readLessons(dir string) (lessons []lesson) {
 		l := lesson{name: info.Name()}
 		for _, c := range notebook.Cells {
 			if c.Type == "code" {
-				l.cells = append(l.cells, lessonCell{c.ID, string(c.Source)})
+				l.cells = append(l.cells, Cell{c.ID, string(c.Source)})
 			}
 		}
 		lessons = append(lessons, l)

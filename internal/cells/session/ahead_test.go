@@ -45,12 +45,12 @@ func TestNothingElseIsBuiltAhead(t *testing.T) {
 		k.Open(home + "/own.ipynb")
 		read()
 		k.Pause()
-		k.Resume("cell-0", "var c int")
+		k.Resume(Cell{"cell-0", "var c int"})
 		read()
 
 		// A client that runs a whole lesson does not pause.
 		k.Pause()
-		k.Resume("", "var a int")
+		k.Resume(Cell{"", "var a int"})
 		time.Sleep(aheadDelay / 2)
 		k.Pause()
 		read()
@@ -83,7 +83,7 @@ func TestNextCellsOfALessonAreBuiltButNotRun(t *testing.T) {
 		k.Pause()
 		const edited = "func f() int { return 2 }\nfunc main() {}"
 		k.run(edited)
-		k.Resume("cell-0", edited)
+		k.Resume(Cell{"cell-0", edited})
 		read()
 		assert.NoDirExists(t, home+"/ran")
 		assert.NoFileExists(t, home+"/ran")

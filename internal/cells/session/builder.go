@@ -46,6 +46,10 @@ func (e *buildError) Error() string { return e.output }
 
 // build sets the imports of a program, and builds it. A failure of the go command is a *buildError.
 func (b *builder) build(ctx context.Context, p *cells.Program) (*file, error) {
+	if b.fakeBuild != nil {
+		return b.fakeBuild(p)
+	}
+
 	imports, err := b.fixImports(ctx, newFile(p, b.Extra).text())
 	if err != nil {
 		return nil, err
@@ -69,6 +73,9 @@ func (b *builder) build(ctx context.Context, p *cells.Program) (*file, error) {
 	}
 	defer os.RemoveAll(scratch) // a go command that is killed leaves its files
 
+	// An earlier cell's process may still be running it, and the go command could take it for current.
+	os.Remove(b.Output)
+
 	e := b.entryFor(p, f)
 	switch {
 	case e != nil:
@@ -76,7 +83,13 @@ func (b *builder) build(ctx context.Context, p *cells.Program) (*file, error) {
 	case b.isAhead:
 		return nil, errors.New("the program cannot be cached")
 	}
-	if err := b.link(ctx, f, scratch); err != nil {
+
+	err = b.link(ctx, f, scratch)
+	if _, lost := os.Stat(f.built); err != nil && lost != nil && !b.isAhead {
+		f.built, e = f.path, nil // the cache was deleted during the build
+		err = b.link(ctx, f, scratch)
+	}
+	if err != nil {
 		return nil, err
 	}
 	if e != nil {

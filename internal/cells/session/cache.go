@@ -15,6 +15,8 @@ import (
 
 const (
 	cacheLimit = 500_000_000 // bytes
+	// cacheFormat changes when the entries of earlier releases must not be used.
+	cacheFormat = "2"
 	// entryOverhead is added to the size of an entry. It covers its directory, and bounds the number
 	// of entries that have no executable.
 	entryOverhead = 1 << 20
@@ -33,7 +35,7 @@ type entry struct {
 
 // openEntry returns the entry for a source file, which it creates if necessary.
 func openEntry(cache string, limit int64, name, text string) (*entry, error) {
-	dir := filepath.Join(cache, fmt.Sprintf("%.12x", sha256.Sum256([]byte(name+"\n"+text))))
+	dir := filepath.Join(cache, fmt.Sprintf("%.12x", sha256.Sum256([]byte(cacheFormat+name+"\n"+text))))
 	e := &entry{source: filepath.Join(dir, name), executable: filepath.Join(dir, "program"), limit: limit}
 
 	if old, err := os.ReadFile(e.source); err == nil && string(old) == text {
@@ -51,7 +53,6 @@ func (e *entry) restore(output string) error {
 		return nil
 	}
 
-	os.Remove(output) // a process of an earlier cell may still be running it
 	if err := os.WriteFile(output, data[:n], 0o700); err != nil {
 		os.Remove(output)
 		return err
@@ -60,13 +61,36 @@ func (e *entry) restore(output string) error {
 	return nil
 }
 
-// store keeps a copy of output, unless it is what restore has written.
+// store keeps a copy of output, unless it is what restore has written or calls C code.
 func (e *entry) store(output string) error {
 	data, err := os.ReadFile(output)
-	if err != nil || bytes.Equal(data, e.restored) {
+	if err != nil || bytes.Equal(data, e.restored) || callsC(data) {
 		return err
 	}
 	return e.write(e.executable, binary.BigEndian.AppendUint32(data, crc32.ChecksumIEEE(data)))
+}
+
+// standardCgo are the packages of the standard library that call C.
+var standardCgo = []string{"net", "os/user", "plugin", "runtime/cgo"}
+
+// callsC reports whether any other package of an executable calls C. The go command does not notice
+// when a C library changes, and would keep that executable. Asking it for the packages would slow
+// every cell, so this looks for cgo's wrappers in the table of function names, which each end in a
+// zero byte.
+func callsC(executable []byte) bool {
+	for _, wrapper := range []string{"._Cfunc_", "._C2func_"} {
+		for rest := executable; ; {
+			before, after, found := bytes.Cut(rest, []byte(wrapper))
+			if !found {
+				break
+			}
+			if !slices.Contains(standardCgo, string(before[bytes.LastIndexByte(before, 0)+1:])) {
+				return true
+			}
+			rest = after
+		}
+	}
+	return false
 }
 
 // write makes room for a file of the entry, and writes it atomically, since another kernel may be

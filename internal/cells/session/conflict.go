@@ -4,57 +4,72 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"go/token"
 	"slices"
 	"strings"
 
 	"logbook/internal/cells"
 )
 
-// conflictHint returns the command that forgets the remembered declarations which no longer compile,
-// or "" if there are none.
-//
-// The compiler stops after ten errors, and forgetting a declaration breaks those that use it. So
-// this builds the cell without them until nothing remembered fails, which also proves the command.
+// conflictHint returns the advice for problems in the declarations of other cells.
 func (s *Session) conflictHint(ctx context.Context, a *attempt, problems []problem) string {
-	var keys, names []string
-	memory, left := s.memory, problems
-	for {
-		broken := a.brokenDeclarations(left)
-		if broken == nil {
-			break
+	if s.view.isPlaced {
+		if hint := s.brokenAboveHint(ctx, a); hint != "" {
+			return hint
 		}
+	}
 
+	// The compiler stops after ten errors, and forgetting a declaration breaks those that use it. So
+	// this builds the cell without them until nothing else fails, which also proves the command.
+	var keys, names []string
+	memory := s.view.memory
+	for broken := a.brokenDeclarations(problems); broken != nil; {
 		for _, d := range broken {
-			names = append(names, fmt.Sprintf("%s (cell [%d])", displayName(d), s.counts[d.Cell]))
+			names = append(names, s.nameAndCell(d))
 			for _, key := range d.Keys {
-				memory, _ = memory.Without(key)
+				memory = memory.Then(cells.Removal(key))
 				keys = append(keys, key)
 			}
 		}
-		left = a.retry(ctx, memory)
+		broken = a.brokenDeclarations(a.retry(ctx, memory))
 	}
-	if keys == nil {
+
+	hint := "this cell breaks declarations of other cells: " + strings.Join(names, ", ") + ". "
+	command := "\n    %rm " + strings.Join(keys, " ")
+	if s.view.isPlaced {
+		return hint + "Make the change in the cells above, or forget them by starting this cell with:" + command
+	}
+	return hint + "To forget them, run this in a new cell:" + command +
+		"\nThen run this cell again, and correct and run their cells."
+}
+
+// brokenAboveHint names the declarations above that do not compile even without the cell, as after an
+// edit of a cell that they use. It returns "" if there are none.
+func (s *Session) brokenAboveHint(ctx context.Context, a *attempt) string {
+	x, _ := cells.Split("").Parse()
+	empty := &attempt{builder: a.builder, syntax: x, record: &cells.Record{Run: a.record.Run}}
+
+	var names []string
+	for _, d := range empty.brokenDeclarations(empty.retry(ctx, s.view.memory)) {
+		names = append(names, s.nameAndCell(d))
+	}
+	if names == nil {
 		return ""
 	}
-
-	hint := "the kernel remembers declarations that no longer compile: " + strings.Join(names, ", ") +
-		". To forget them, run this in a new cell:\n    %rm " + strings.Join(keys, " ") + "\n"
-
-	isNew := func(p problem) bool {
-		return !slices.ContainsFunc(problems, func(old problem) bool { return old.message == p.message })
-	}
-	if slices.ContainsFunc(left, isNew) && slices.ContainsFunc(keys, a.uses) {
-		return hint + "This cell uses some of them, so add their corrected versions to it, and run it again."
-	}
-	return hint + "Then run this cell again, and correct and run their cells."
+	return "these declarations above no longer compile: " + strings.Join(names, ", ") +
+		". Correct their cells and run them, or delete those cells."
 }
+
+func (s *Session) nameAndCell(d *cells.Declaration) string {
+	return fmt.Sprintf("%s (cell [%d])", d.DisplayName(), s.builds[d.Cell].count)
+}
+
+func (a *attempt) isInOtherCell(p problem) bool { return p.from != nil && !a.owns(p) }
 
 // brokenDeclarations returns the declarations of other cells that have problems.
 func (a *attempt) brokenDeclarations(problems []problem) (list []*cells.Declaration) {
 	for _, p := range problems {
 		hasKey := func(d *cells.Declaration) bool { return d.Keys[0] == p.from.Keys[0] }
-		if p.from != nil && !a.owns(p) && !slices.ContainsFunc(list, hasKey) {
+		if a.isInOtherCell(p) && !slices.ContainsFunc(list, hasKey) {
 			list = append(list, p.from)
 		}
 	}
@@ -63,30 +78,9 @@ func (a *attempt) brokenDeclarations(problems []problem) (list []*cells.Declarat
 
 // retry builds the cell with another memory, and returns the compiler's errors.
 func (a *attempt) retry(ctx context.Context, m cells.Memory) []problem {
-	m, _ = m.With(a.syntax, a.run) // only the cell decides whether it is refused
-	_, err := a.builder.build(ctx, m.Program(a.syntax, a.run.Number))
+	_, err := a.builder.build(ctx, a.program(m))
 	if failure, ok := errors.AsType[*buildError](err); ok {
 		return failure.problems()
 	}
 	return nil
-}
-
-// mayNeed reports whether the cell has a name that another cell declares, or one of its fields.
-func (a *attempt) mayNeed(other *attempt) bool {
-	return slices.ContainsFunc(other.syntax.Declarations(0), func(d *cells.Declaration) bool {
-		for name := range d.Uses {
-			if d.Kind == token.TYPE && a.uses("~"+name) {
-				return true
-			}
-		}
-		return slices.ContainsFunc(d.Keys, a.uses)
-	})
-}
-
-// uses reports whether the cell has the name of a key.
-func (a *attempt) uses(key string) bool {
-	if _, method, ok := strings.Cut(key, "~"); ok {
-		key = "." + method
-	}
-	return cells.Uses(a.syntax.File)[key]
 }

@@ -25,16 +25,12 @@ func TestOneCommandForgetsWhatAnEditBreaks(t *testing.T) {
 	k.run(users)
 
 	const renamed = "type Order struct{ Key int }"
-	assert.Contains(t, k.fail(renamed+"\n%%\npair()"), "This cell uses some of them")
 	message := k.fail(renamed)
 	assert.Contains(t, message, "in Order.Get: o.ID undefined")
-	assert.Contains(t, hintOf(message), "no longer compile: Order.Get (cell [2]), f0 (cell [2]), ")
+	assert.Contains(t, hintOf(message), "of other cells: Order.Get (cell [2]), f0 (cell [2]), ")
 	assert.Contains(t, message, "Then run this cell again")
 
 	const corrected = "func f0(o Order) int { return o.Key }\n%%\nprint(f0(Order{2}), kept(Order{}))"
-	assert.Contains(t, hintOf(k.fail(corrected)), "cell [4] did not compile")
-	assert.Empty(t, hintOf(k.fail("var n int = ``")))
-
 	keys := strings.Fields(regexp.MustCompile(`%rm (.*)`).FindStringSubmatch(message)[1])
 	assert.Len(t, keys, 18)
 	for _, key := range keys {

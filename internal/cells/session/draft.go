@@ -40,7 +40,13 @@ func (s *Session) WriteDraft(ctx context.Context, text string, line, column int)
 			head = x.Line(block.End())
 		}
 	}
-	imports, declarations := s.memory.Around(x)
+
+	// The request does not say which cell it is about.
+	memory := s.history
+	if s.view.isPlaced {
+		memory = s.memoryOf(s.notebook)
+	}
+	imports, declarations := memory.Around(x)
 	compose := func(imports []cells.Import) []string {
 		var others file
 		others.add(cells.Piece{Text: importLines(newImports(cells.Imports(x.File), imports))})

@@ -94,7 +94,7 @@ func (r *Result) Stderr(w io.Writer) io.Writer {
 				return place
 			}
 			const inverse = " \x1b[7m[[ Cell [%d] Line %d ]]\x1b[0m %s"
-			return fmt.Sprintf(inverse, r.counts[o.from.Cell], o.line, place)
+			return fmt.Sprintf(inverse, r.builds[o.from.Cell].count, o.line, place)
 		})
 	}})
 }

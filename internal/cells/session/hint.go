@@ -21,9 +21,9 @@ func explainRefusal(source *cells.Source, isTest bool, err error) error {
 
 	p := problem{message: e.Error(), source: source.Lines[e.Line-1], column: e.Column}
 	if e.Column == 0 { // it is not the parser's, and says what to do
-		return report([]problem{p}, "")
+		return report([]problem{p}, "", 0)
 	}
-	return report([]problem{p}, cmp.Or(signHint(source, e.Line), placeHint(source, isTest, e)))
+	return report([]problem{p}, cmp.Or(signHint(source, e.Line), placeHint(source, isTest, e)), 0)
 }
 
 // signHint returns the advice for a line that was copied from a diff with its sign, or "".
@@ -91,13 +91,17 @@ func placeHint(source *cells.Source, isTest bool, e *cells.Error) string {
 
 // An attempt is a cell on its way through the builder.
 type attempt struct {
-	count   int
 	builder *builder
 	syntax  *cells.Syntax
-	run     cells.Run
+	record  *cells.Record
 }
 
-func (a *attempt) owns(p problem) bool { return p.from != nil && p.from.Cell == a.run.Number }
+// program returns the cell's program, with what a memory has.
+func (a *attempt) program(m cells.Memory) *cells.Program {
+	return m.Then(a.record).Program(a.syntax, a.record.Number)
+}
+
+func (a *attempt) owns(p problem) bool { return p.from != nil && p.from.Cell == a.record.Number }
 
 // explain returns the message for a failed build.
 func (s *Session) explain(ctx context.Context, a *attempt, failure *buildError) error {
@@ -105,38 +109,114 @@ func (s *Session) explain(ctx context.Context, a *attempt, failure *buildError) 
 	switch {
 	case strings.Contains(failure.output, "listed in go.work"):
 		return report([]problem{{message: failure.output}}, "every cell is built with the notebook's "+
-			"own module. Correct its go.mod, or restart the kernel to go on without it.")
+			"own module. Correct its go.mod, or restart the kernel to go on without it.", 0)
 	case problems == nil:
 		return errors.New(failure.output)
 	}
-	return report(problems, s.hint(ctx, a, failure.file, problems))
+
+	hint, at := s.hint(ctx, a, failure.file, problems)
+	return report(problems, hint, at)
 }
 
-// hint returns the advice for the most likely cause of some problems, or "".
-func (s *Session) hint(ctx context.Context, a *attempt, f *file, problems []problem) string {
-	own := slices.DeleteFunc(slices.Clone(problems), func(p problem) bool { return !a.owns(p) })
-	for _, p := range own {
-		if hint := signHint(a.syntax.Source, p.line); hint != "" {
-			return hint
+// hint returns the advice for the most likely cause of some problems, or "", and the index of the
+// problem that it is about.
+func (s *Session) hint(ctx context.Context, a *attempt, f *file, problems []problem) (string, int) {
+	for i, p := range problems {
+		if a.owns(p) {
+			if hint := signHint(a.syntax.Source, p.line); hint != "" {
+				return hint, i
+			}
+		}
+		if hint := cmp.Or(s.declaringCellHint(p), dotImportHint(p)); hint != "" {
+			return hint, i
 		}
 	}
 
-	if hint := s.conflictHint(ctx, a, problems); hint != "" {
-		s.conflict = a
-		return hint
+	if i := slices.IndexFunc(problems, a.isInOtherCell); i >= 0 {
+		return s.conflictHint(ctx, a, problems), i
 	}
-	if c := s.conflict; c != nil && c.run.ID != a.run.ID && len(own) > 0 && a.mayNeed(c) {
-		return fmt.Sprintf("cell [%d] did not compile, so the kernel still remembers its earlier "+
-			"version. If this cell needs the new one, first follow the hint below that cell.", c.count)
+	if line := s.outOfStep(a.program(s.view.memory), a.builder.IsTest); line != "" {
+		return line, len(problems) - 1
 	}
 
-	for _, p := range own {
-		if hint := a.builder.nameHint(ctx, f, p); hint != "" {
-			return hint
+	for i, p := range problems {
+		if !a.owns(p) {
+			continue
+		}
+		if hint := a.builder.nameHint(ctx, f, p, s.view.isPlaced); hint != "" {
+			return hint, i
 		}
 		if strings.HasSuffix(p.message, ") is not used") {
-			return "a cell does not show the value of an expression. Print it with fmt.Println."
+			return "a cell does not show the value of an expression. Print it with fmt.Println.", i
+		}
+	}
+	return "", 0
+}
+
+// undefinedName matches a name that is missing, or a method and its type.
+var undefinedName = regexp.MustCompile(
+	`^undefined: (\S+)$|undefined \(type \*?([\pL\pN_]+)\S* has no field or method ([^\s,)]+)\)`)
+
+// declaringCellHint names the cell that declares what a problem finds undefined, or returns "".
+func (s *Session) declaringCellHint(p problem) string {
+	match := undefinedName.FindStringSubmatch(p.message)
+	if match == nil {
+		return ""
+	}
+	key := cmp.Or(match[1], match[2]+"~"+match[3])
+	name := strings.Replace(key, "~", ".", 1)
+	find := func(c *shownCell) *cells.Declaration {
+		if !strings.Contains(c.Text, cmp.Or(match[1], match[3])) {
+			return nil
+		}
+		c.parse()
+		return declarationOf(key, c.own)
+	}
+
+	for _, c := range slices.Backward(s.view.above) {
+		r, d := s.runs[c.ID], find(c)
+		switch {
+		case d == nil:
+		case r == nil:
+			return fmt.Sprintf("%s is declared above, in %s, which has not run. "+
+				"Run it, or choose Run > Run All Above Selected Cell.", name, s.title(c, d))
+		case r.record != nil && declarationOf(key, r.record.Declarations) != nil:
+			return fmt.Sprintf("%s is declared in %s, but a later cell has removed it.", name, s.title(c, d))
+		case c.Text == r.Text:
+			return fmt.Sprintf("%s is declared in %s, which did not compile. Correct it, and run it.",
+				name, s.title(c, d))
+		default:
+			return fmt.Sprintf("%s is declared in %s, which was edited since it ran. Run it again.",
+				name, s.title(c, d))
+		}
+	}
+	for _, c := range s.view.below {
+		if d := find(c); d != nil {
+			return fmt.Sprintf("%s is declared below, in %s, and a cell sees only those above it. "+
+				"Move that cell up.", name, s.title(c, d))
 		}
 	}
 	return ""
+}
+
+// declarationOf returns the declaration that has a key, or nil.
+func declarationOf(key string, list []*cells.Declaration) *cells.Declaration {
+	for _, d := range list {
+		if slices.Contains(d.Keys, key) {
+			return d
+		}
+	}
+	return nil
+}
+
+var unusedDotImport = regexp.MustCompile(`^import \. "(.*)"$`)
+
+// dotImportHint returns the advice for a dot import that a cell does not use, or "".
+func dotImportHint(p problem) string {
+	match := unusedDotImport.FindStringSubmatch(p.source)
+	if match == nil || !strings.HasSuffix(p.message, "imported and not used") {
+		return ""
+	}
+	return "a cell must use each dot import that it gets. Import the package without the dot, " +
+		"or start this cell with:\n    %rm .~" + match[1]
 }

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"go/ast"
@@ -21,8 +22,9 @@ import (
 
 var unknownName = regexp.MustCompile(`^undefined: |^\S+ undefined \(|^unknown field `)
 
-// nameHint returns the advice for a name that the compiler does not know, or "".
-func (b *builder) nameHint(ctx context.Context, f *file, p problem) string {
+// nameHint returns the advice for a name that the compiler does not know, or "". isPlaced says
+// that the kernel has seen the notebook, in which no cell declares the name.
+func (b *builder) nameHint(ctx context.Context, f *file, p problem, isPlaced bool) string {
 	// The compiler itself points out a name that differs only in case.
 	if !unknownName.MatchString(p.message) || strings.Contains(p.message, "but does have") {
 		return ""
@@ -61,11 +63,15 @@ func (b *builder) nameHint(ctx context.Context, f *file, p problem) string {
 			meant = similar[i].Name()
 		}
 	}
-	if meant != "" {
+
+	const local = "Variables declared below %% are local to their cell."
+	switch {
+	case isPlaced:
+		return cmp.Or(didYouMean(meant), fmt.Sprintf("no cell declares %s. %s%s", name, local, remark))
+	case meant != "":
 		return fmt.Sprintf("%s If not, run the cell that declares %s.", didYouMean(meant), name)
 	}
-	return fmt.Sprintf("if a cell above declares %s, run that cell first (Run > Run All Above "+
-		"Selected Cell). Variables declared below %%%% are local to their cell.%s", name, remark)
+	return fmt.Sprintf("if a cell above declares %s, run that cell first. %s%s", name, local, remark)
 }
 
 func didYouMean(name string) string {

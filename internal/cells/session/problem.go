@@ -9,8 +9,6 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
-
-	"logbook/internal/cells"
 )
 
 // A problem is one error of a build.
@@ -76,7 +74,7 @@ func (e *buildError) problems() (list []problem) {
 func (p problem) String() string {
 	text := p.message
 	if p.from != nil && p.from.Keys[0] != "main" {
-		text = "in " + displayName(p.from) + ": " + text
+		text = "in " + p.from.DisplayName() + ": " + text
 	}
 	if strings.TrimSpace(p.source) == "" {
 		return text
@@ -92,26 +90,14 @@ func (p problem) String() string {
 	return text
 }
 
-// displayName returns the name of a declaration in a sentence.
-func displayName(d *cells.Declaration) string {
-	name, method, _ := strings.Cut(d.Keys[0], "~")
-	switch {
-	case d.Receiver != "":
-		return name + "." + method
-	case name == "_":
-		return d.Kind.String() + " _"
-	}
-	return name
-}
-
-// report returns the problems, with a hint after the first.
-func report(problems []problem, hint string) error {
+// report returns the problems, with a hint below the one at an index.
+func report(problems []problem, hint string, at int) error {
 	var parts []string
 	for _, p := range problems {
 		parts = append(parts, p.String())
 	}
 	if hint != "" {
-		parts = slices.Insert(parts, min(1, len(parts)), "Hint: "+hint)
+		parts = slices.Insert(parts, at+1, "Hint: "+hint)
 	}
 	return errors.New(strings.Join(parts, "\n"))
 }

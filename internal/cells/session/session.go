@@ -1,11 +1,15 @@
 // Package session builds the cells of a running notebook. The kernel, which is GoNB with the
 // changes in notebooks/kernel/gonb, has one [Session], and runs the programs that it returns.
 //
-// A cell goes through these steps:
+// A cell runs with what the cells above it declared when they last ran. If the client does not say
+// where the cell is, it runs with what all cells declared, and the latest definition wins. A cell
+// goes through these steps:
 //
-//	write its program and add imports   file.go
-//	compile and link it                 builder.go, cache.go, process_group.go
-//	explain a failure                   problem.go, hint.go, conflict.go, misspelling.go
+//	find the records of the cells above   notebook.go, paste.go
+//	write its program and add imports     file.go
+//	compile and link it                   builder.go, cache.go, process_group.go
+//	name the cells that are out of step   note.go
+//	explain a failure                     problem.go, hint.go, conflict.go, misspelling.go
 //
 // Between cells, ahead.go fills the cache with the next cells of a lesson, and draft.go writes an
 // unfinished cell for completion.
@@ -15,14 +19,14 @@
 // The cache outlasts the kernel, and the go command still decides whether a cell is stale. To
 // runtime.Caller and debug.ReadBuildInfo, a cached cell is a file in the cache's directory, outside
 // any module. A cell is not cached if it has C code, if %goflags is set, or if the user has lowered
-// the go line of the kernel's module.
+// the go line of the kernel's module. One whose packages call C, outside the standard library, is
+// linked every time.
 //
 // A build ahead has a low priority, downloads nothing, and stops when the user runs a cell. It
 // builds only the cells of the checkout's lessons, never those of another notebook.
 package session
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -40,30 +44,61 @@ type Config struct {
 	Engine    string // the import path of Logbook's engine, whose packages hints suggest
 	Cache     string // the directory of linked cells, which kernels share
 	Lessons   string // the directory of the notebooks whose cells may be built ahead
+
+	fakeBuild func(*cells.Program) (*file, error) // stands for the tools, in tests
 }
 
 // A Session holds what the kernel remembers. Its methods must not be called concurrently.
 type Session struct {
-	config Config
-	memory cells.Memory
-	// counts has the number that the notebook shows for each cell that was built. Those numbers can
+	config   Config
+	notebook []*shownCell    // nil if the client sends none
+	runs     map[string]*run // by the cell's ID
+	history  cells.Memory    // the same records, in the order in which they ran
+	// builds has the cell of each build that has succeeded. The numbers that the notebook shows can
 	// repeat, so declarations have an index of this slice.
-	counts  []int
+	builds []*run
+
+	current *run
+	view    view           // of the current cell
 	imports []cells.Import // of the last program that compiled
-	// conflict is the last cell that failed in remembered declarations, until any cell compiles.
-	conflict *attempt
-	ahead    ahead
+	ahead   ahead
 }
 
 // New returns a session that remembers nothing.
-func New(config Config) *Session { return &Session{config: config} }
+func New(config Config) *Session { return &Session{config: config, runs: map[string]*run{}} }
 
-// A Cell is a request to build a cell.
-type Cell struct {
-	Text  string
-	ID    string // Jupyter's, if the client sends it
-	Count int    // the number that the notebook shows beside it
-	Options
+// Begin starts to run a cell, beside which the notebook will show count. The kernel then executes
+// the cell's commands, and calls Build if it has Go code.
+//
+// It returns the text to run. That differs from the cell's only if an answer was pasted over a whole
+// exercise, and must then replace the cell on the screen.
+func (s *Session) Begin(c Cell, count int) (text string) {
+	if restored := s.restoreExercise(c); restored != "" {
+		c.Text = restored
+	}
+	s.view = s.viewOf(c)
+
+	r := s.runs[c.ID]
+	if r == nil {
+		r = &run{}
+	}
+	if c.ID != "" {
+		s.runs[c.ID] = r
+	}
+	*r = run{Cell: c, count: count, record: r.record, compiled: r.compiled}
+	s.current = r
+
+	if r.record != nil && !cells.Split(c.Text).HasGo {
+		s.remember(&cells.Record{Run: r.record.Run})
+	}
+	return c.Text
+}
+
+// remember replaces what the current cell has declared.
+func (s *Session) remember(record *cells.Record) {
+	s.current.record, s.current.compiled = record, s.current.Text
+	s.history = s.history.Then(record)
+	s.view.memory = s.view.memory.Then(record)
 }
 
 // Options are what the kernel's commands say about a build.
@@ -79,34 +114,33 @@ type Options struct {
 // A Result is a cell that has been built.
 type Result struct {
 	*cells.Program
-	DeclareOnly bool // it must not be run
+	DeclareOnly bool     // it must not be run
+	Notes       []string // lines for the user, about why its result may be a surprise
 
 	file   *file
-	counts []int
+	builds []*run
 }
 
 var errInterrupted = errors.New("the build was interrupted")
 
-// Build builds a cell, and then remembers its declarations. Its error is a message for the user.
-func (s *Session) Build(ctx context.Context, c Cell) (*Result, error) {
-	source := cells.Split(c.Text)
+// Build builds the cell that Begin has started, and then remembers its declarations. Its error is a
+// message for the user.
+func (s *Session) Build(ctx context.Context, options Options) (*Result, error) {
+	source := cells.Split(s.current.Text)
 	x, err := source.Parse()
 	if err != nil {
-		return nil, explainRefusal(source, c.IsTest, err)
+		return nil, explainRefusal(source, options.IsTest, err)
 	}
-
-	// Without an ID, an edited cell counts as a new one.
-	run := cells.Run{Number: len(s.counts), ID: cmp.Or(c.ID, c.Text)}
-	memory, err := s.memory.With(x, run)
+	record, err := x.Record(cells.Run{Number: len(s.builds), ID: s.current.ID})
 	if err != nil {
-		return nil, explainRefusal(source, c.IsTest, err)
+		return nil, explainRefusal(source, options.IsTest, err)
 	}
 
-	b := &builder{Config: s.config, Options: c.Options}
-	p := memory.Program(x, run.Number)
-	f, err := b.build(ctx, p)
+	a := &attempt{builder: &builder{Config: s.config, Options: options}, syntax: x, record: record}
+	p := a.program(s.view.memory)
+	f, err := a.builder.build(ctx, p)
 	if failure, ok := errors.AsType[*buildError](err); ok {
-		err = s.explain(ctx, &attempt{c.Count, b, x, run}, failure)
+		err = s.explain(ctx, a, failure)
 	}
 	if err != nil && ctx.Err() != nil {
 		return nil, errInterrupted
@@ -114,30 +148,32 @@ func (s *Session) Build(ctx context.Context, c Cell) (*Result, error) {
 		return nil, err
 	}
 
-	s.memory = memory
-	s.counts = append(s.counts, c.Count)
+	s.remember(record)
+	s.builds = append(s.builds, s.current)
 	s.imports = p.Imports
-	s.conflict = nil
-	return &Result{p, slices.Contains(source.Lines, cells.DeclareOnly), f, s.counts}, nil
+	return &Result{
+		Program: p, DeclareOnly: slices.Contains(source.Lines, cells.DeclareOnly),
+		Notes: s.notes(p, options.IsTest), file: f, builds: s.builds,
+	}, nil
 }
 
 // List is %ls.
-func (s *Session) List() []cells.Entry { return s.memory.List() }
+func (s *Session) List() []cells.Entry { return s.view.memory.List() }
 
 // Forget is %rm. It returns what it has removed.
 func (s *Session) Forget(key string) (removed []cells.Entry) {
-	s.memory, removed = s.memory.Without(key)
+	s.view.memory, removed = s.view.memory.Without(key)
+	s.history = s.history.Then(cells.Removal(key))
+	s.current.removals = append(s.current.removals, cells.Removal(key))
 	return removed
 }
 
-// Delete tells the session that the reader has deleted the cell with that ID.
-func (s *Session) Delete(id string) { s.memory = s.memory.WithoutCell(id) }
-
 // Reset is %reset.
 func (s *Session) Reset() {
-	s.memory = cells.Memory{}
+	s.view.memory, s.view.above = cells.Memory{}, nil
+	s.history = cells.Memory{}
+	s.current.resets, s.current.removals = true, nil
 	s.imports = nil
-	s.conflict = nil
 }
 
 // TakeNote returns, once, the note for the user that says why the notebook's own module is not in

@@ -74,7 +74,8 @@ func (k *testKernel) build(ctx context.Context, text string, flags ...string) (*
 	k.count++
 	options := Options{Output: k.config.Dir + "/out", Flags: flags}
 	options.IsTest = strings.HasPrefix(text, "%test")
-	return k.Build(ctx, Cell{Text: text, Count: k.count, Options: options})
+	k.Begin(Cell{Text: text}, k.count)
+	return k.Build(ctx, options)
 }
 
 // run returns what a cell prints.

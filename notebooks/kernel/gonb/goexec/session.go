@@ -45,9 +45,3 @@ func (s *State) Stop() error {
 	Session.Pause()
 	return s.stockStop()
 }
-
-// CellID returns the ID of the cell that a request runs. JupyterLab and VS Code send one.
-func CellID(request kernel.Message) string {
-	id, _ := request.ComposedMsg().Metadata["cellId"].(string)
-	return id
-}

@@ -35,9 +35,11 @@ func (e *Executor) Exec() error {
 	defer e.done()
 	keyboard := e.connectInput()
 	if isProgram {
-		if err := e.handleNamedPipes(); err != nil {
-			return err
+		drain, err := e.openPipes()
+		if err != nil {
+			return fmt.Errorf("creating the pipes for rich output: %w", err)
 		}
+		defer drain()
 		e.commsHandler.ProgramStart(e)
 	}
 

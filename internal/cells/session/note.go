@@ -1,0 +1,233 @@
+package session
+
+import (
+	"cmp"
+	"fmt"
+	"go/token"
+	"go/types"
+	"maps"
+	"slices"
+	"strings"
+
+	"logbook/internal/cells"
+)
+
+// notes returns a line for each way in which a program differs from what the screen suggests.
+func (s *Session) notes(p *cells.Program, isTest bool) []string {
+	var notes []string
+	if line := s.outOfStep(p, isTest); line != "" {
+		notes = append(notes, line)
+	}
+	if stub := p.Unmatched; stub != nil {
+		head, _, _ := strings.Cut(stub.Text, " {\n")
+		head, _, _ = strings.Cut(head, " { ")
+		notes = append(notes, fmt.Sprintf("%s is not graded, because the exercise in cell [%d] needs `%s`.",
+			stub.DisplayName(), s.builds[stub.Cell].count, head))
+	}
+	return notes
+}
+
+// outOfStep returns one line that names the cells above which a program has in another version than
+// the screen shows, and those below that redefine what it uses. It returns "" if there are none, as
+// whenever cells run from the top in a new kernel.
+func (s *Session) outOfStep(p *cells.Program, isTest bool) string {
+	u := newUsage(p, isTest)
+
+	// nearer has the keys for which a nearer cell has the last word.
+	nearer := map[string]bool{}
+	var findings []string
+	for _, d := range p.Declarations {
+		if d.Cell == p.Cell {
+			addKeys(nearer, d)
+		}
+	}
+	for _, c := range slices.Backward(s.view.above) {
+		r := s.runs[c.ID]
+		if finding := s.checkAbove(c, r, u, nearer); finding != "" {
+			findings = append(findings, finding)
+		}
+		if r != nil && r.resets {
+			break
+		}
+		if r != nil && r.record != nil {
+			for _, d := range r.record.Declarations {
+				addKeys(nearer, d)
+			}
+		}
+	}
+	slices.Reverse(findings)
+
+	for _, c := range s.view.below {
+		r := s.runs[c.ID]
+		if r == nil {
+			continue
+		}
+		if r.resets {
+			break
+		}
+		if d := u.redefinedBy(r.record); d != nil {
+			findings = append(findings, fmt.Sprintf(
+				"cell [%d] below redefines %s, which has no effect here", r.count, d.DisplayName()))
+		}
+	}
+
+	const most = 3
+	if more := len(findings) - most; more > 0 {
+		findings = append(findings[:most], fmt.Sprintf("and %d more", more))
+	}
+	if findings == nil {
+		return ""
+	}
+	return strings.Join(findings, "; ") + "."
+}
+
+func addKeys(keys map[string]bool, d *cells.Declaration) {
+	for _, key := range d.Keys {
+		if d.Names != nil || d.Receiver != "" {
+			keys[key] = true
+		}
+	}
+}
+
+// checkAbove says how a cell above, whose run may be nil, is out of step with a program, or returns "".
+func (s *Session) checkAbove(c *shownCell, r *run, u *usage, nearer map[string]bool) string {
+	var had []*cells.Declaration
+	state := "has not run"
+	switch {
+	case r == nil:
+	case c.Text == r.compiled || (c.Text == r.Text && r.record == nil):
+		return ""
+	case c.Text == r.Text:
+		had, state = r.record.Declarations, "did not compile"
+	default:
+		state = "was edited since it ran"
+		if r.record != nil {
+			had = r.record.Declarations
+		}
+	}
+
+	c.parse()
+	differs := func(d *cells.Declaration, others []*cells.Declaration) bool {
+		isFinal := slices.ContainsFunc(d.Keys, func(key string) bool { return !nearer[key] })
+		return isFinal && !slices.ContainsFunc(others, func(o *cells.Declaration) bool { return o.Text == d.Text })
+	}
+	for _, d := range had {
+		if differs(d, c.own) && u.runs(d) {
+			return fmt.Sprintf("%s %s, so this cell has its old %s", s.title(c, d), state, d.DisplayName())
+		}
+	}
+	for _, d := range c.own {
+		if differs(d, had) && u.wouldChangeWith(d) {
+			return fmt.Sprintf("%s %s, so this cell lacks its %s", s.title(c, d), state, d.DisplayName())
+		}
+	}
+
+	var ran string
+	if r != nil {
+		ran = r.Text
+	}
+	if !slices.Equal(memoryCommands(c.syntax.Source), memoryCommands(cells.Split(ran))) {
+		return fmt.Sprintf("%s %s, so its %%rm or %%reset is not as shown", s.title(c, nil), state)
+	}
+
+	if r == nil || r.record == nil {
+		return ""
+	}
+	for _, i := range cells.Imports(c.syntax.File) {
+		if !slices.Contains(r.record.Imports, i) && u.wouldChangeWithImport(i) {
+			return fmt.Sprintf("cell [%d] %s, so this cell lacks its import %s", r.count, state, i)
+		}
+	}
+	return ""
+}
+
+// memoryCommands returns a cell's %rm and %reset commands.
+func memoryCommands(source *cells.Source) (list []string) {
+	for _, c := range source.Commands {
+		if name, args := c.Magic(); name == "rm" || name == "remove" || (name == "reset" && len(args) == 0) {
+			list = append(list, c.Text)
+		}
+	}
+	return list
+}
+
+// A usage is the code that a program's result may depend on.
+type usage struct {
+	program *cells.Program
+	names   map[string]bool               // its identifiers
+	byKey   map[string]*cells.Declaration // its declarations
+	all     map[string]*cells.Declaration // those and the program's other declarations
+}
+
+func newUsage(p *cells.Program, isTest bool) *usage {
+	roots := map[string]bool{}
+	if p.Main != nil {
+		maps.Copy(roots, p.Main.Uses)
+	}
+	for _, d := range p.Declarations {
+		if runsUnnamed(d) || (d.Cell == p.Cell && (isTest || d.RunsAtStart())) {
+			maps.Copy(roots, d.Uses)
+		}
+	}
+
+	// Code mostly uses what ran before it, so in this order Reach needs few rounds.
+	newestFirst := slices.SortedFunc(slices.Values(p.Declarations), func(a, b *cells.Declaration) int {
+		return cmp.Compare(b.Cell, a.Cell)
+	})
+	u := &usage{program: p, byKey: map[string]*cells.Declaration{}, all: map[string]*cells.Declaration{}}
+	u.names = cells.Reach(roots, newestFirst, cells.MayNeed)
+	for _, d := range p.Declarations {
+		for _, key := range d.Keys {
+			u.all[key] = d
+			if cells.MayNeed(u.names, d) {
+				u.byKey[key] = d
+			}
+		}
+	}
+	return u
+}
+
+// runsUnnamed reports whether d is an init function or a blank variable with an effect.
+func runsUnnamed(d *cells.Declaration) bool { return d.Names == nil && d.RunsAtStart() }
+
+// runs reports whether the program has d, and may run it.
+func (u *usage) runs(d *cells.Declaration) bool {
+	isC := d.Kind == token.IMPORT && u.names["C"]
+	return slices.ContainsFunc(d.Keys, func(key string) bool {
+		hasIt := u.all[key] != nil && u.all[key].Cell == d.Cell
+		return hasIt && (u.byKey[key] != nil || d.RunsAtStart() || isC)
+	})
+}
+
+// wouldChangeWith reports whether a declaration that the program lacks could change its result.
+func (u *usage) wouldChangeWith(d *cells.Declaration) bool {
+	hidesBuiltin := func(name string) bool {
+		return u.names[name] && u.all[name] == nil && types.Universe.Lookup(name) != nil
+	}
+	isNewMethod := u.byKey[d.Receiver] != nil && u.all[d.Keys[0]] == nil
+	return runsUnnamed(d) || isNewMethod || u.isRedefinedBy(d) || slices.ContainsFunc(d.Names, hidesBuiltin)
+}
+
+func (u *usage) wouldChangeWithImport(i cells.Import) bool {
+	return i.Name == "_" || slices.ContainsFunc(u.program.Imports, func(other cells.Import) bool {
+		return other.Key() == i.Key() && other.Path != i.Path && u.names[i.Identifier()]
+	})
+}
+
+// isRedefinedBy reports whether d is another version of a declaration that the program uses.
+func (u *usage) isRedefinedBy(d *cells.Declaration) bool {
+	return slices.ContainsFunc(d.Keys, func(key string) bool {
+		return u.byKey[key] != nil && u.byKey[key].Text != d.Text
+	})
+}
+
+// redefinedBy returns the first such declaration of a record, which may be nil.
+func (u *usage) redefinedBy(r *cells.Record) *cells.Declaration {
+	if r == nil {
+		return nil
+	}
+	if i := slices.IndexFunc(r.Declarations, u.isRedefinedBy); i >= 0 {
+		return r.Declarations[i]
+	}
+	return nil
+}
