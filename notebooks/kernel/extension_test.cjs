@@ -48,7 +48,7 @@ class Notebook {
     return this.page.evaluate((texts) => {
       const shared = jupyterapp.shell.currentWidget.model.sharedModel;
       const old = shared.cells.length;
-      shared.addCells(texts.map((source) => ({ cell_type: "code", source })));
+      for (const source of texts) shared.addCell({ cell_type: "code", source });
       shared.deleteCellRange(0, old);
     }, texts);
   }

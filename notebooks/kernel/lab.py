@@ -13,8 +13,13 @@ import sys
 from folder import named_path
 from install import BUILD, HERE, PYTHON, ROOT, environment, install_first, later_parts
 
-# By default JupyterLab estimates the height of cells that are out of view, so a link to a section scrolls past it.
-SETTINGS = {"@jupyterlab/notebook-extension:tracker": {"windowingMode": "none"}}
+SETTINGS = {
+    "@jupyterlab/apputils-extension:notification": {"checkForUpdates": False, "doNotDisturbMode": False, "fetchNews": "false"},
+    # JupyterLab drops a completion that comes later, and on a busy machine the first ones take many seconds.
+    "@jupyterlab/completer-extension:manager": {"providerTimeout": 30_000},
+    # By default JupyterLab estimates the height of cells that are out of view, so a link to a section scrolls past it.
+    "@jupyterlab/notebook-extension:tracker": {"windowingMode": "none"},
+}
 
 
 def write_settings() -> None:

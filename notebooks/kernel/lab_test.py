@@ -31,20 +31,21 @@ with mock.patch.multiple(lab, ROOT=pathlib.Path(sys.argv[1]), PYTHON="true", ins
     lab.main()
 """
 
-# Prints the default that JupyterLab's server reads from its configuration directory.
-WINDOWING_MODE = """
+# Prints two defaults that JupyterLab's server reads from its configuration directory.
+DEFAULTS = """
 from jupyterlab_server.settings_utils import _get_overrides
 
-print(_get_overrides("")[0]["@jupyterlab/notebook-extension:tracker"]["windowingMode"])
+defaults = _get_overrides("")[0]
+print(defaults["@jupyterlab/notebook-extension:tracker"]["windowingMode"], defaults["@jupyterlab/completer-extension:manager"]["providerTimeout"])
 """
 
 
 class LabTest(unittest.TestCase):
-    def test_jupyterlab_lays_out_every_cell(self):
+    def test_jupyterlab_lays_out_every_cell_and_waits_for_completions(self):
         with tempfile.TemporaryDirectory() as build, mock.patch("lab.BUILD", pathlib.Path(build)):
             lab.write_settings()
             env = {**os.environ, "JUPYTER_CONFIG_DIR": f"{build}/jupyter/config"}
-            self.assertEqual(subprocess.check_output([sys.executable, "-c", WINDOWING_MODE], env=env, text=True), "none\n")
+            self.assertEqual(subprocess.check_output([sys.executable, "-c", DEFAULTS], env=env, text=True), "none 30000\n")
 
     def test_outdated_copies_are_named(self):
         with tempfile.TemporaryDirectory() as directory:
