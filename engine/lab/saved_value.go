@@ -27,8 +27,9 @@ const maxValueName = 100
 // of its own. Outside a notebook and its test, a value lasts as long as the process.
 //
 // Save panics if the value would not come back whole: if it has an unexported field, a function, a
-// channel or an interface that is not nil, or two pointers to one variable. As in package gob, an
-// empty slice comes back as nil, and a time keeps its offset but not the name of its zone.
+// channel or an interface that is not nil, two pointers to one variable, or an empty []byte that is
+// not nil. As in package gob, other empty slices come back as nil, and a time keeps its offset but
+// not the name of its zone.
 func Save[T any](name string, value T) {
 	must(saveValue(name, &savedValue[T]{value}))
 }

@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -11,6 +12,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"logbook/engine/record"
 )
 
 // startKernel gives the test the saved values of a new kernel.
@@ -59,6 +62,11 @@ func TestValuesComeBackWhole(t *testing.T) {
 			Gap: time.Second, At: time.Unix(1e9, 1).UTC(), Count: new(3), Big: big.NewInt(7),
 			Lost: map[key][]string{{1, 2}: {"a", ""}},
 		}})
+
+		roundTrip(t, record.Record{Key: []byte("a tombstone")})
+
+		Save("v", []int{})
+		assert.Empty(t, Load[[]int]("v"))
 
 		Save("v", []float64{math.NaN()})
 		assert.True(t, math.IsNaN(Load[[]float64]("v")[0]))
@@ -151,6 +159,8 @@ func TestSaveRefusesWhatWouldNotComeBack(t *testing.T) {
 		"value.Left points to the same":     func() { Save("v", cycle) },
 		"contains itself":                   func() { Save("v", loop) },
 		"value.F is a func":                 func() { Save("v", struct{ F func() }{func() {}}) },
+		"value[0].Value is an empty []byte": func() { Save("v", []record.Record{{Value: []byte{}}}) },
+		`value["a"] is an empty []byte`:     func() { Save("v", map[string]json.RawMessage{"a": {}}) },
 		"nil element":                       func() { Save("v", []*tree{nil}) },
 		"a name of 1 to 100 bytes":          func() { Save(strings.Repeat("v", 101), 1) },
 	} {

@@ -101,6 +101,12 @@ func (c wholeCheck) visitStruct(v reflect.Value, depth int) *lossError {
 }
 
 func (c wholeCheck) visitElements(v reflect.Value, depth int) *lossError {
+	if v.Kind() == reflect.Slice && v.Type().Elem().Kind() == reflect.Uint8 && v.Len() == 0 && !v.IsNil() &&
+		!encodesItself(v.Type()) {
+		return &lossError{problem: "is an empty []byte, and would be nil, which in a record means " +
+			"a tombstone or no key; save it as a string, or make it nil"}
+	}
+
 	isPlain := func(t reflect.Type) bool { return t.Kind() <= reflect.Complex128 || t.Kind() == reflect.String }
 	if encodesItself(v.Type()) || v.Kind() != reflect.Map && isPlain(v.Type().Elem()) {
 		return nil
@@ -133,10 +139,14 @@ func encodesItself(t reflect.Type) bool {
 }
 
 // nameType returns a type as a cell would write it. A cell's own types are in package main, but as
-// type arguments in a notebook's test they can have the path of the directory NAME-test.
-func nameType(t reflect.Type) string {
-	cellPackage := regexp.MustCompile(`\bmain\.|[\w./~%-]*-test\.|[\w./~%-]*/`)
-	return cellPackage.ReplaceAllString(t.String(), "")
+// type arguments they have the path of that package, which depends on how it was built: a list of
+// files, the kernel's module, or the directory NAME-test of a notebook's test.
+func nameType(t reflect.Type) string { return stripCellPackage(t.String()) }
+
+func stripCellPackage(name string) string {
+	cellPackage := regexp.MustCompile(
+		`\b(main|command-line-arguments|gonb_\w+)\.|[\w./~%-]*-test\.|[\w./~%-]*/`)
+	return cellPackage.ReplaceAllString(name, "")
 }
 
 // describeType returns a text that changes with the definition of t, and of every type in it.
