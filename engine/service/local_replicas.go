@@ -21,12 +21,21 @@ func (s *Service) Replicas() iter.Seq2[Partition, replica.Status] {
 	}
 }
 
+// ReplicaStatus returns what [Service.Replicas] yields for one partition. It fails if the broker has
+// no usable replica of it.
+func (s *Service) ReplicaStatus(p Partition) (replica.Status, error) { return s.node.Status(p) }
+
 // LocalRecords iterates over all records in this broker's own replica of p, for inspection. Unlike a fetch, it includes records
 // above the high watermark and works on any follower.
 //
 // Errors: node.NoReplicaError, MissingReplicaError, OpenReplicaError, and commitlog errors for a corrupt log.
 func (s *Service) LocalRecords(p Partition) iter.Seq2[record.Record, error] {
 	return s.node.LocalRecords(p)
+}
+
+// LocalRecordsFrom is [Service.LocalRecords] without the records below an offset.
+func (s *Service) LocalRecordsFrom(p Partition, from int64) iter.Seq2[record.Record, error] {
+	return s.node.LocalRecordsFrom(p, from)
 }
 
 // FrameDigests returns a hash of each record batch (frame) in the local replica, for comparing replicas. It starts at
