@@ -55,8 +55,15 @@ func Number(v float64) string {
 	return strconv.FormatFloat(v, 'g', 6, 64)
 }
 
+// Forever is the duration of something that never ended.
+const Forever time.Duration = math.MaxInt64
+
 // Duration formats d with four significant digits.
 func Duration(d time.Duration) string {
+	if d == Forever {
+		return "forever"
+	}
+
 	precision := time.Nanosecond
 	for d.Abs()/precision >= 10_000 && precision < time.Second {
 		precision *= 10
@@ -77,14 +84,22 @@ func Durations(values []time.Duration) string {
 	if n < 100 {
 		return fmt.Sprintf("median %s, max %s", median, longest)
 	}
-	return fmt.Sprintf("median %s, p99 %s, max %s", median, Duration(sorted[(99*n+99)/100-1]), longest)
+	return fmt.Sprintf("median %s, p99 %s, max %s", median, Duration(Quantile(sorted, 0.99)), longest)
+}
+
+// Quantile returns the smallest of some sorted values that the given part of them do not exceed.
+func Quantile(sorted []time.Duration, part float64) time.Duration {
+	const roundingError = 1e-14 // 0.07 * 100 is just above 7
+
+	rank := int(math.Ceil(part * float64(len(sorted)) * (1 - roundingError)))
+	return sorted[max(rank, 1)-1]
 }
 
 // Median returns the middle of some sorted values, or the mean of the two in the middle.
 func Median[T time.Duration | float64](sorted []T) T {
 	low, high := sorted[(len(sorted)-1)/2], sorted[len(sorted)/2]
-	if low == high { // the difference of two infinities is NaN
-		return low
+	if low == high || any(high) == any(Forever) { // the difference of two infinities is NaN
+		return high
 	}
 	return low + (high-low)/2
 }
