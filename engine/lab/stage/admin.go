@@ -2,6 +2,7 @@ package stage
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"logbook/engine/controller"
@@ -62,6 +63,11 @@ func (s *Stage) CreateTopic(name string, partitions, replication int) {
 		panic(fmt.Sprintf("stage: cannot create topic %q: %v", name, err))
 	}
 	goal := fmt.Sprintf("topic %q to be created", name)
+	if len(s.opt.Racks) > 0 { // the controller places replicas only on the brokers that it has admitted
+		s.await(goal, func() bool {
+			return !slices.ContainsFunc(s.brokers, func(b *broker) bool { return b.up && !s.isServing(b) })
+		})
+	}
 	for end := s.now.Add(s.waitLimit()); ; s.Run(50 * time.Millisecond) {
 		answered, err := false, error(nil)
 		s.adminService().CreateTopic(spec, func(_ *metadata.Topic, e error) {
@@ -137,11 +143,9 @@ func (s *Stage) leaderStatus(p service.Partition) (best struct {
 		if !b.up {
 			continue
 		}
-		for q, st := range b.service.Replicas() {
-			if q == p && st.Role == replica.Leader && st.Assignment.LeaderEpoch > epoch {
-				epoch = st.Assignment.LeaderEpoch
-				best.Leader, best.Replicas, best.ISR, best.High = b.id, st.Assignment.Replicas, st.Assignment.ISR, st.HighWatermark
-			}
+		if st, err := b.service.ReplicaStatus(p); err == nil && st.Role == replica.Leader && st.Assignment.LeaderEpoch > epoch {
+			epoch = st.Assignment.LeaderEpoch
+			best.Leader, best.Replicas, best.ISR, best.High = b.id, st.Assignment.Replicas, st.Assignment.ISR, st.HighWatermark
 		}
 	}
 	return best

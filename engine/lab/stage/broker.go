@@ -2,6 +2,7 @@ package stage
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"logbook/engine/commitlog"
@@ -17,6 +18,7 @@ const segmentBytes = 64 << 10
 // broker is a simulated machine: a process, and a disk that outlives it.
 type broker struct {
 	id          BrokerID
+	rack        string
 	incarnation int // incremented at each start and stop; events scheduled under an earlier value are dropped
 	up          bool
 	disk        *vfs.Mem
@@ -48,6 +50,7 @@ func (s *Stage) Start(id BrokerID) {
 	if b.up {
 		return
 	}
+	s.resumeLoads()
 	b.incarnation++
 	var ids []BrokerID
 	for _, o := range s.brokers {
@@ -57,17 +60,19 @@ func (s *Stage) Start(id BrokerID) {
 		ID: id, Data: "data", Brokers: ids, Controller: s.opt.Controller, Acks: replica.Quorum, MinInSync: s.opt.MinInSync, GroupPartitions: 1,
 		HealthEvery: HealthEvery, FailAfter: int(s.opt.SessionTimeout/HealthEvery) + 1,
 		LagTimeout: s.opt.LagTimeout, RequestTimeout: time.Second, ProbeTimeout: time.Second,
+		UnreachableTimeout: s.timeouts.unreachable, WriteTimeout: s.timeouts.write, Rack: b.rack,
 		Log:     commitlog.Options{FS: b.disk, Now: func() time.Time { return s.now }, AfterFunc: s.afterFunc(b), SegmentBytes: segmentBytes},
 		Random:  s.brokerRandom(b),
 		Go:      func(fn func()) { s.schedule(b, 0, fn) },
 		Send:    func(to BrokerID, m service.PeerMessage) error { return s.send(b, to, m) },
-		Observe: s.records.Observe,
+		Observe: s.observe,
+		Wake:    func() { s.noTimerBefore = time.Time{} },
 		Design:  s.opt.Design,
 	})
 	if err != nil {
 		panic(err)
 	}
-	b.service, b.up = svc, true
+	b.service, b.up, s.noTimerBefore = svc, true, time.Time{}
 	if b.incarnation > 1 {
 		s.raft.d.Add(int(id)-1, spacetime.Start, "starts")
 	}
@@ -84,14 +89,42 @@ func (s *Stage) KillProcess(id BrokerID) { s.stop(id, s.broker(id).disk.Kill()) 
 // Wipe stops a broker and replaces its disk with an empty one.
 func (s *Stage) Wipe(id BrokerID) { s.stop(id, vfs.NewMem()) }
 
+// Shutdown stops a broker cleanly, as SIGTERM does, and waits until it is down. The broker takes up
+// to a second to hand over its partitions, answers the requests that it has, and closes its logs.
+func (s *Stage) Shutdown(id BrokerID) {
+	const leaveGrace, drainGrace = time.Second, 10 * time.Second // as in package server
+
+	b := s.broker(id)
+	if !b.up {
+		return
+	}
+
+	s.resumeLoads()
+	b.service.Leave()
+	s.stepUntilOrFor(leaveGrace, b.service.Left)
+
+	accepted := slices.Clone(b.requests)
+	s.stepUntilOrFor(drainGrace, func() bool {
+		return len(b.requests) == 0 || !slices.Contains(accepted, b.requests[0])
+	})
+
+	s.readCommits()
+	if err := b.service.Close(); err != nil {
+		panic(fmt.Sprintf("stage: cannot shut down broker %d: %v", id, err))
+	}
+	s.KillProcess(id)
+}
+
 func (s *Stage) stop(id BrokerID, disk *vfs.Mem) {
 	b := s.broker(id)
+	s.resumeLoads()
+	s.readCommits()
 	b.up = false
 	b.incarnation++
 	s.raft.d.Add(int(id)-1, spacetime.Stop, "dies")
 	b.disk = disk
 	for _, request := range b.requests {
-		s.after(s.latency(), request.onLost)
+		s.after(s.latency()+request.delay, request.onLost)
 	}
 	b.requests = nil
 	for _, m := range s.messages {

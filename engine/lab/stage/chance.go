@@ -56,12 +56,13 @@ func (s *Stage) latency() time.Duration {
 // linkLatency is latency for a message between brokers, which does not overtake an earlier one on
 // the same connection.
 func (s *Stage) linkLatency(from, to BrokerID) time.Duration {
+	delay := s.latency() + s.rackLink(s.broker(from).rack, s.broker(to).rack).delay
 	if s.chance.stage == nil {
-		return s.opt.Latency
+		return delay
 	}
 
 	link := [2]BrokerID{from, to}
-	s.chance.lastArrival[link] = max(s.chance.lastArrival[link], s.Now()+s.latency())
+	s.chance.lastArrival[link] = max(s.chance.lastArrival[link], s.Now()+delay)
 	return s.chance.lastArrival[link] - s.Now()
 }
 

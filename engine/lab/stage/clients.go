@@ -3,7 +3,6 @@ package stage
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
@@ -46,7 +45,7 @@ type GroupOptions struct {
 }
 
 // Group is a simulated application: numbered consumers in one consumer group. Each polls a batch, processes its
-// records and commits their offsets. The session timeout is 1 s.
+// records and commits their offsets. The session timeout is 1 s, or 45 s with Options.KafkaTimeouts.
 type Group simclient.Group
 
 // NewGroup returns a consumer group that subscribes to a topic. None of its consumers is running yet. It panics if
@@ -59,51 +58,44 @@ func (s *Stage) NewGroup(name, topic string, opt GroupOptions) *Group {
 		panic(fmt.Sprintf("stage: invalid GroupOptions %+v: none may be negative, and MaxPollInterval is at most %v", opt, group.MaxSessionTimeout))
 	}
 	s.warnIfUnknown(Partition{Topic: topic})
-	opt.MaxPollRecords = cmp.Or(opt.MaxPollRecords, 500)
-	opt.MaxPollInterval = cmp.Or(opt.MaxPollInterval, 5*time.Minute)
-	return (*Group)(simclient.NewGroup(clientNetwork{s}, name, topic, simclient.GroupOptions(opt)))
+
+	g := simclient.NewGroup(clientNetwork{s}, name, topic, simclient.GroupOptions{
+		CommitFirst: opt.CommitFirst, ProcessingTime: opt.ProcessingTime,
+		MaxPollRecords: cmp.Or(opt.MaxPollRecords, 500), MaxPollInterval: cmp.Or(opt.MaxPollInterval, 5*time.Minute),
+		SessionTimeout: s.timeouts.consumerSession, HeartbeatInterval: s.timeouts.consumerHeartbeat,
+	})
+	g.Observe(func(e simclient.Event) { s.noteProcessed(name, e) })
+	return (*Group)(g)
 }
 
 // Start starts the consumer with the given number, unless it is running.
-func (g *Group) Start(consumer int) { (*simclient.Group)(g).Start(consumer) }
+func (g *Group) Start(consumer int) { g.client().Start(consumer) }
 
 // Kill crashes a consumer: it neither commits nor leaves the group.
 func (g *Group) Kill(consumer int) {
-	if (*simclient.Group)(g).Status(consumer).State == simclient.Off {
+	if g.client().Status(consumer).State == simclient.Off {
 		g.stage().warn("Kill(%d) does nothing, because that consumer of the group was never started", consumer)
 	}
-	(*simclient.Group)(g).Kill(consumer)
+	g.client().Kill(consumer)
 }
 
-func (g *Group) stage() *Stage { return (*simclient.Group)(g).Cluster().(clientNetwork).Stage }
+func (g *Group) client() *simclient.Group { return (*simclient.Group)(g) }
+
+func (g *Group) stage() *Stage { return g.client().Cluster().(clientNetwork).Stage }
 
 // Processed returns the values that a consumer has processed, including those before its restarts.
 func (g *Group) Processed(consumer int) []string {
-	return slices.Clone((*simclient.Group)(g).Processed(consumer))
+	return slices.Clone(g.client().Processed(consumer))
 }
 
 // Committed returns the group's committed offset of a partition. It returns 0 if the group has committed none, and -1
 // while it has no coordinator.
 func (g *Group) Committed(p Partition) int64 {
 	g.stage().checkPartition(p)
-	if offset, ok := (*simclient.Group)(g).Committed(p); ok {
-		return offset
+	if _, ok := g.client().Committed(p); !ok {
+		return -1
 	}
-	return -1
-}
-
-// Lag returns the number of records in a partition that consumers can read, and that the group has
-// not committed. While a failover makes that unknown, it returns NaN, which a chart leaves out.
-func (g *Group) Lag(p Partition) float64 {
-	s, committed := g.stage(), g.Committed(p)
-	if !(*simclient.Group)(g).HasSentCommit() {
-		committed = 0 // the group may not have a coordinator yet
-	}
-
-	if committed < 0 || !s.readable(p) {
-		return math.NaN()
-	}
-	return float64(max(0, s.leaderStatus(p).High-committed))
+	return g.stage().committedOffset(g.client().Name(), p)
 }
 
 // clientNetwork implements simclient.Cluster. Cut and Slow do not affect it.
@@ -128,22 +120,34 @@ func (n clientNetwork) AnyBroker() BrokerID {
 }
 
 // clientRequest is a request that a broker has received and not yet answered.
-type clientRequest struct{ onLost func() }
+type clientRequest struct {
+	onLost func()
+	delay  time.Duration // between the racks of the client and the broker
+}
 
 func (n clientNetwork) RoundTrip(to BrokerID, onLost func(), serve func(*service.Service, func(func()))) {
-	b := n.broker(to)
-	incarnation := b.incarnation
-	n.after(n.latency(), func() {
-		if !b.up || b.incarnation != incarnation {
+	n.roundTripFrom("", to, onLost, serve)
+}
+
+// roundTripFrom is RoundTrip for a client in a rack. A cut between the racks breaks its connection.
+func (s *Stage) roundTripFrom(rack string, to BrokerID, onLost func(), serve func(*service.Service, func(func()))) {
+	b := s.broker(to)
+	incarnation, delay := b.incarnation, s.rackLink(rack, b.rack).delay
+	s.after(s.latency()+delay, func() {
+		if !b.up || b.incarnation != incarnation || s.rackLink(rack, b.rack).isCut {
 			onLost()
 			return
 		}
-		request := &clientRequest{onLost}
+
+		request := &clientRequest{onLost, delay}
 		b.requests = append(b.requests, request)
 		serve(b.service, func(arrive func()) {
 			if i := slices.Index(b.requests, request); i >= 0 {
 				b.requests = slices.Delete(b.requests, i, i+1)
-				n.after(n.latency(), arrive)
+				if s.rackLink(rack, b.rack).isCut {
+					arrive = onLost
+				}
+				s.after(s.latency()+delay, arrive)
 			}
 		})
 	})

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"sort"
 	"strings"
 	"time"
 
@@ -36,11 +35,7 @@ func (s *Stage) schedule(b *broker, after time.Duration, fn func()) {
 }
 
 // after calls fn after a delay, and after the events that are already due at that time.
-func (s *Stage) after(delay time.Duration, fn func()) {
-	at := s.now.Add(delay)
-	i := sort.Search(len(s.events), func(i int) bool { return s.events[i].at.After(at) })
-	s.events = slices.Insert(s.events, i, event{at, fn})
-}
+func (s *Stage) after(delay time.Duration, fn func()) { s.events.add(s.Now(), delay, fn) }
 
 // afterFunc returns a replacement for time.AfterFunc that uses the virtual clock. The broker's flush.ms timer uses it.
 func (s *Stage) afterFunc(b *broker) func(time.Duration, func()) interface{ Stop() bool } {
@@ -65,13 +60,23 @@ func (t *timer) Stop() (wasPending bool) {
 // nextDue returns the time of the earliest queued event or broker timer, or the zero time if there is none. The second
 // result is false for a timer.
 func (s *Stage) nextDue() (due time.Time, isEvent bool) {
+	var eventDue time.Time
+	e := s.events.first()
+	if e != nil {
+		eventDue = s.began.Add(e.at)
+	}
+	if e != nil && !eventDue.After(s.noTimerBefore) {
+		return eventDue, true
+	}
+
 	for _, b := range s.brokers {
 		if b.up {
 			due = controller.Earlier(due, b.service.Next())
 		}
 	}
-	if len(s.events) > 0 && (due.IsZero() || !s.events[0].at.After(due)) {
-		return s.events[0].at, true
+	s.noTimerBefore = due
+	if e != nil && (due.IsZero() || !eventDue.After(due)) {
+		return eventDue, true
 	}
 	return due, false
 }
@@ -79,17 +84,28 @@ func (s *Stage) nextDue() (due time.Time, isEvent bool) {
 // step delivers the next event or fires the next timers. If nothing is scheduled, it moves the clock to deadline.
 func (s *Stage) step(deadline time.Time) {
 	due, isEvent := s.nextDue()
-	if isEvent {
-		e := s.events[0]
-		s.events = slices.Delete(s.events, 0, 1)
-		s.advanceClock(e.at)
-		e.do()
-		return
-	}
 	if due.IsZero() {
 		due = deadline
 	}
+	s.stepTo(due, isEvent)
+}
+
+// stepTo takes the step that nextDue has found.
+func (s *Stage) stepTo(due time.Time, isEvent bool) {
 	s.advanceClock(due)
+	if isEvent {
+		s.events.take().do()
+	} else {
+		s.fireTimers()
+	}
+
+	s.noteCommittedEnds()
+	if s.areLoadsPaused {
+		s.collectReports()
+	}
+}
+
+func (s *Stage) fireTimers() {
 	for _, b := range s.brokers {
 		if b.up && !b.service.Next().IsZero() && !b.service.Next().After(s.now) {
 			b.service.Tick()
@@ -118,9 +134,14 @@ func checkRunLimit(d time.Duration) {
 // so Advance(a) followed by Advance(b) equals Advance(a+b).
 func (s *Stage) Advance(d time.Duration) {
 	checkRunLimit(d)
+	s.resumeLoads()
+	s.advance(d)
+}
+
+func (s *Stage) advance(d time.Duration) {
 	end := s.now.Add(max(d, 0))
-	for due, _ := s.nextDue(); !due.IsZero() && !due.After(end); due, _ = s.nextDue() {
-		s.step(end)
+	for due, isEvent := s.nextDue(); !due.IsZero() && !due.After(end); due, isEvent = s.nextDue() {
+		s.stepTo(due, isEvent)
 	}
 	s.now, s.stalled = end, 0
 }
@@ -129,6 +150,7 @@ func (s *Stage) Advance(d time.Duration) {
 // overshoot; use Advance to stop at an exact time.
 func (s *Stage) Run(d time.Duration) {
 	checkRunLimit(d)
+	s.resumeLoads()
 	for end := s.now.Add(d); s.now.Before(end); {
 		s.step(end)
 	}
@@ -156,10 +178,26 @@ func (s *Stage) poll(done func() bool) bool {
 // await runs the cluster until the given condition is true. On a timeout it panics with a message that says what it
 // was waiting for and describes the given partitions.
 func (s *Stage) await(goal string, done func() bool, partitions ...Partition) {
+	if s.areLoadsPaused && s.poll(done) {
+		return
+	}
+	s.resumeLoads()
+	s.stepUntil(goal, done, partitions...)
+}
+
+// stepUntil is await for a query, which leaves paused loads as they are.
+func (s *Stage) stepUntil(goal string, done func() bool, partitions ...Partition) {
 	for end := s.now.Add(s.waitLimit()); !s.poll(done); s.step(end) {
 		if !s.now.Before(end) {
 			panic(s.timeoutMessage(goal, partitions...))
 		}
+	}
+}
+
+// stepUntilOrFor runs the cluster until a condition is true, but not for longer than limit.
+func (s *Stage) stepUntilOrFor(limit time.Duration, done func() bool) {
+	for end := s.now.Add(limit); !done() && s.now.Before(end); {
+		s.step(end)
 	}
 }
 

@@ -6,53 +6,59 @@ import (
 	"slices"
 	"time"
 
-	"logbook/engine/record"
 	"logbook/engine/service"
 )
 
 const (
-	maxLoadRate      = 10_000                 // records a second
-	maxLoadBatch     = 500                    // records
-	loadRetryBackoff = 100 * time.Millisecond // retry.backoff.ms
+	maxLoadRate  = 10_000 // records a second
+	minLoadBatch = 500    // the lowest limit on the records in a batch
 )
 
 // LoadOptions configure a Load.
 type LoadOptions struct {
-	// Rate is the number of records a second, at most 10,000. The default is 50.
+	// Rate is the number of records a second, for all partitions together, at most 10,000.
+	// The default is 50.
 	Rate int
 	// DeliveryTimeout is the age at which a record is no longer retried, and the longest wait for a
-	// response, like delivery.timeout.ms. It is at most an hour. The default is 2 s.
+	// response, like delivery.timeout.ms. It is at most an hour. The default is 2 s, or 2 minutes with
+	// Options.KafkaTimeouts.
 	DeliveryTimeout time.Duration
+	// Rack, if set, is where the producer runs, so the delays and cuts between racks apply to its
+	// requests. By default, it is near every broker and reaches them all.
+	Rack string
 }
 
-// Load is a producer that creates records at a steady rate while the cluster runs. It sends those
-// that are waiting as one batch to the current leader, with one request in flight, and retries
-// 100 ms after an error. It is not idempotent, so a retry can store a record twice.
+// Load is a producer that creates records at a steady rate while the cluster runs. For each
+// partition, it sends those that are waiting as one batch to the current leader, with one request
+// in flight, and retries 100 ms after an error. It is not idempotent, so a retry can store a record
+// twice.
 type Load struct {
-	stage     *Stage
-	partition Partition
-	acks      Acks
-	opt       LoadOptions
+	stage      *Stage
+	acks       Acks
+	opt        LoadOptions
+	batchLimit int
+	writers    []*writer // one for each partition
 
-	waiting  []loadRecord // oldest first; includes the batch in flight
-	busy     bool         // a request is in flight, or a retry is scheduled
-	refusing bool         // a record has been refused since the last acknowledgment
-	stopped  bool
-
-	acknowledged, refused []loadRecord
-	lastAck               time.Duration // at first, the start of the load
-	report                Report
-}
-
-type loadRecord struct {
-	value   string
-	created time.Duration
-	offset  int64 // once it is acknowledged
+	ticks     int // the number of times that a record was due
+	isTicking bool
+	isStopped bool
+	report    *Report // once a call of Stop, on any load, has found the result
 }
 
 // StartLoad starts a steady load on a partition. Its values are #1, #2 and so on, and are unique
 // among the loads of a stage. It panics if an option is invalid.
 func (s *Stage) StartLoad(p Partition, acks Acks, opt LoadOptions) *Load {
+	s.checkLoad(p, acks, opt)
+	return s.startLoad([]Partition{p}, acks, opt)
+}
+
+// StartTopicLoad is [Stage.StartLoad] for a whole topic. The records go to its partitions in turn.
+func (s *Stage) StartTopicLoad(topic string, acks Acks, opt LoadOptions) *Load {
+	s.checkLoad(Partition{Topic: topic}, acks, opt)
+	return s.startLoad(s.partitions(topic), acks, opt)
+}
+
+func (s *Stage) checkLoad(p Partition, acks Acks, opt LoadOptions) {
 	if opt.Rate < 0 || opt.Rate > maxLoadRate {
 		panic(fmt.Sprintf("stage: LoadOptions.Rate is %d; use 1 to %d", opt.Rate, maxLoadRate))
 	}
@@ -67,216 +73,159 @@ func (s *Stage) StartLoad(p Partition, acks Acks, opt LoadOptions) *Load {
 	if problem := s.describeUnknown(p); problem != "" {
 		panic("stage: cannot start a load: " + problem)
 	}
+	if service.IsInternal(p.Topic) {
+		panic(fmt.Sprintf("stage: cannot start a load on the internal topic %q; create a topic for it", p.Topic))
+	}
+	if opt.Rack != "" {
+		s.InRack(opt.Rack) // panics if there is no such rack
+	}
+}
+
+func (s *Stage) startLoad(partitions []Partition, acks Acks, opt LoadOptions) *Load {
+	s.resumeLoads()
 
 	opt.Rate = cmp.Or(opt.Rate, 50)
-	opt.DeliveryTimeout = cmp.Or(opt.DeliveryTimeout, 2*time.Second)
-	l := &Load{stage: s, partition: p, acks: acks, opt: opt, lastAck: s.Now()}
-	l.report = Report{Seed: s.opt.Seed, Acks: acks}
-	l.createRecord()
+	opt.DeliveryTimeout = cmp.Or(opt.DeliveryTimeout, s.timeouts.delivery)
+	l := &Load{stage: s, acks: acks, opt: opt, isTicking: true}
+	l.batchLimit = s.chooseBatchLimit(opt.Rate / len(partitions))
+	for _, p := range partitions {
+		l.writers = append(l.writers, &writer{load: l, partition: p, lastAck: s.Now()})
+	}
+	s.loads = append(s.loads, l)
+
+	if s.chance.stage == nil {
+		l.tick()
+	} else { // or a fault after a round wait would never meet a request in flight
+		s.after(roundForPrinting(s.chance.stage.N(l.period())), l.tick)
+	}
 	return l
 }
 
-func (l *Load) createRecord() {
-	if l.stopped {
+// chooseBatchLimit lets a batch hold a second's records, so that a load keeps up over a slow
+// network. The default stage keeps its small batches where they suffice, since saved notebooks show
+// its runs.
+func (s *Stage) chooseBatchLimit(rate int) int {
+	roundTrip := 4 * s.opt.Latency // to the leader, to its followers, and back
+	if s.opt.Seed == 0 && len(s.opt.Racks) == 0 && float64(rate)*roundTrip.Seconds() <= minLoadBatch {
+		return minLoadBatch
+	}
+	return max(minLoadBatch, rate)
+}
+
+func (l *Load) period() time.Duration { return time.Second / time.Duration(l.opt.Rate) }
+
+// tick creates a record for the next partition.
+func (l *Load) tick() {
+	l.isTicking = slices.ContainsFunc(l.writers, func(w *writer) bool { return w.phase < settling })
+	if !l.isTicking {
 		return
 	}
 
-	s := l.stage
-	s.loaded++
-	l.waiting = append(l.waiting, loadRecord{value: fmt.Sprint("#", s.loaded), created: s.Now()})
-	if !l.busy {
-		l.sendBatch()
+	if w := l.writers[l.ticks%len(l.writers)]; w.phase == writing {
+		w.createRecord()
 	}
-	s.after(time.Second/time.Duration(l.opt.Rate), l.createRecord)
-}
-
-// sendBatch gives up on the records that are too old, and sends the others once.
-func (l *Load) sendBatch() {
-	s := l.stage
-	for len(l.waiting) > 0 && s.Now()-l.waiting[0].created >= l.opt.DeliveryTimeout {
-		l.refused = append(l.refused, l.waiting[0])
-		l.waiting, l.refusing = l.waiting[1:], true
-	}
-	l.busy = len(l.waiting) > 0
-	if !l.busy {
-		return
-	}
-
-	leader := s.leaderStatus(l.partition).Leader
-	if leader == 0 {
-		s.after(loadRetryBackoff, l.sendBatch)
-		return
-	}
-
-	batch := make([]record.Record, min(len(l.waiting), maxLoadBatch))
-	for i := range batch {
-		batch[i].Value = []byte(l.waiting[i].value)
-	}
-
-	isAnswered := false // by a response, a broken connection or the timeout, whichever comes first
-	fail := func() {
-		if !isAnswered {
-			isAnswered = true
-			s.after(loadRetryBackoff, l.sendBatch)
-		}
-	}
-	respond := func(stored service.Produced, err error) {
-		if err != nil {
-			fail()
-		} else if !isAnswered {
-			isAnswered = true
-			l.acknowledge(len(batch), stored.BaseOffset)
-		}
-	}
-	s.after(l.opt.DeliveryTimeout, fail)
-	l.produce(leader, batch, fail, respond)
-}
-
-// produce sends one request over the clients' network.
-func (l *Load) produce(
-	to BrokerID, batch []record.Record, onLost func(), respond func(service.Produced, error),
-) {
-	clientNetwork{l.stage}.RoundTrip(to, onLost, func(broker *service.Service, back func(func())) {
-		request := service.Produce{Topic: l.partition.Topic, Partition: l.partition.ID, Acks: &l.acks}
-		var err error
-		if request.Batch, err = broker.Encode(request, batch); err != nil {
-			back(func() { respond(service.Produced{}, err) })
-			return
-		}
-		broker.Produce(request, func(stored service.Produced, err error) {
-			back(func() { respond(stored, err) })
-		})
-	})
-}
-
-// acknowledge handles the success of the first n waiting records.
-func (l *Load) acknowledge(n int, baseOffset int64) {
-	now := l.stage.Now()
-	for i, r := range l.waiting[:n] {
-		r.offset = baseOffset + int64(i)
-		l.acknowledged = append(l.acknowledged, r)
-		l.report.Latencies = append(l.report.Latencies, now-r.created)
-	}
-	l.waiting, l.refusing = l.waiting[n:], false
-
-	l.report.LongestGap = max(l.report.LongestGap, now-l.lastAck)
-	l.lastAck = now
-	l.sendBatch()
+	l.ticks++
+	l.stage.after(l.period(), l.tick)
 }
 
 // Stop ends the load, and reports what became of its records. Later calls return the same report.
 //
-// It first runs the cluster until the result is known. A load that is in an outage goes on until
-// writes resume, so that the gap is whole. If they have not resumed once the brokers' timeouts have
-// long passed, the report has NeverResumed, and covers only the time up to this call.
+// It first runs the cluster until the result is known. A partition that is in an outage gets
+// records until writes resume, so that the gap is whole. If they have not resumed once the brokers'
+// timeouts have long passed, the report has NeverResumed, and covers only the time up to this call.
+//
+// Loads that are stopped one after another all end at the time of the first call, so their order
+// does not matter. Those that are not stopped go on when the caller next runs or changes the
+// cluster.
 func (l *Load) Stop() Report {
-	if !l.stopped {
-		l.finish()
-		l.report.Counts = l.count()
+	if s := l.stage; !l.isStopped {
+		s.pauseLoads()
+		for l.report == nil {
+			s.step(s.now.Add(s.recoveryLimit()))
+		}
+		l.isStopped = true
 	}
 
-	report := l.report
+	report := *l.report
 	report.Latencies = slices.Clone(report.Latencies)
 	return report
 }
 
-func (l *Load) finish() {
-	s := l.stage
-	called, acknowledged := s.Now(), len(l.acknowledged)
-	isWaiting := func() bool { return len(l.acknowledged) == acknowledged && (l.busy || l.refusing) }
-	for end := s.now.Add(s.recoveryLimit()); isWaiting() && s.now.Before(end); {
-		s.step(end)
+// pauseLoads begins to end every load, since the caller may be about to stop them all. From then
+// on, the run does not depend on which of them it asks for a report.
+func (s *Stage) pauseLoads() {
+	if s.areLoadsPaused {
+		return
 	}
 
-	l.stopped = true
-	for l.busy {
-		s.step(s.now)
-	}
-
-	if isWaiting() {
-		l.report.NeverResumed = true
-		l.report.LongestGap = max(l.report.LongestGap, called-l.lastAck)
-		l.refused = slices.DeleteFunc(l.refused, func(r loadRecord) bool { return r.created > called })
-	} else {
-		s.settle(l.partition)
-	}
-}
-
-// recoveryLimit allows for an election, and for a lagging follower to leave the ISR.
-func (s *Stage) recoveryLimit() time.Duration {
-	return min(s.electionLimit()+2*s.opt.LagTimeout, runLimit)
-}
-
-// settle runs the cluster until p's leader has committed its whole log, if it can. Until then, the
-// leader may be an isolated one whose last records are about to be lost.
-func (s *Stage) settle(p Partition) {
-	isSettled := func() bool {
-		leader := s.leaderStatus(p).Leader
-		if leader == 0 {
-			return false
-		}
-		look, err := s.Service(leader).PartitionState(p)
-		return err == nil && look.Settled && look.HighWatermark == look.LogEndOffset
-	}
-
-	for end := s.now.Add(s.recoveryLimit()); !isSettled() && s.canElect(p) && s.now.Before(end); {
-		s.step(end)
-	}
-}
-
-// count compares the producer's view with the logs.
-func (l *Load) count() Counts {
-	copies, logStart := l.stage.countCopies(l.partition)
-
-	c := Counts{Acknowledged: len(l.acknowledged), Refused: len(l.refused)}
-	for _, r := range l.acknowledged {
-		switch n, isStored := copies[r.value]; {
-		case n > 1:
-			c.Doubled++
-		case n == 1, r.offset < logStart: // retention deletes records on purpose
-		case isStored:
-			c.Unavailable++
-		default:
-			c.Lost++
-		}
-	}
-	for _, r := range l.refused {
-		if copies[r.value] > 0 {
-			c.RefusedButStored++
-		}
-		if copies[r.value] > 1 {
-			c.Doubled++
-		}
-	}
-	return c
-}
-
-// countCopies returns how often a consumer of p would read each value, and the offset at which it
-// would start. The count is 0 for a value that may yet become readable: one above the high
-// watermark, or on any broker's disk while there is no leader.
-func (s *Stage) countCopies(p Partition) (copies map[string]int, logStart int64) {
-	copies = map[string]int{}
-	status := s.leaderStatus(p)
-	if status.Leader != 0 && s.checkServing(status.Leader, p) != nil {
-		status.Leader = 0
-	}
-
-	for _, b := range s.brokers {
-		if status.Leader != 0 && b.id != status.Leader {
-			continue
-		}
-
-		log, _ := b.readLog(p) // ignore the error: a broker without this replica has no values
-		if len(log.digests) > 0 {
-			logStart = max(logStart, log.digests[0].BaseOffset)
-		}
-		for i, value := range log.values {
-			if status.Leader != 0 && logStart+int64(i) < status.High {
-				copies[value]++
-			} else if copies[value] == 0 {
-				copies[value] = 0
+	s.areLoadsPaused = true
+	for _, l := range s.loads {
+		if !l.isStopped {
+			for _, w := range l.writers {
+				w.beginStop()
 			}
 		}
 	}
-	return copies, logStart
+	s.collectReports()
+}
+
+// collectReports makes the report of each paused load as soon as its result is known.
+func (s *Stage) collectReports() {
+	for _, l := range s.loads {
+		if l.report != nil {
+			continue
+		}
+
+		hasEnded := true
+		for _, w := range l.writers {
+			w.continueStop()
+			hasEnded = hasEnded && w.phase == ended
+		}
+		if hasEnded {
+			l.report = l.newReport()
+		}
+	}
+}
+
+// resumeLoads undoes pauseLoads for the loads that the caller has not stopped. Every method that
+// injects or repairs a fault, or is meant to let time pass, calls it.
+func (s *Stage) resumeLoads() {
+	if !s.areLoadsPaused {
+		return
+	}
+
+	s.areLoadsPaused = false
+	for _, l := range s.loads {
+		if l.isStopped {
+			continue
+		}
+
+		l.report = nil
+		for _, w := range l.writers {
+			w.cancelStop()
+		}
+		if !l.isTicking {
+			l.tick()
+		}
+	}
+}
+
+func (l *Load) newReport() *Report {
+	report := &Report{Seed: l.stage.opt.Seed, Acks: l.acks}
+	var acknowledged []loadRecord
+	for _, w := range l.writers {
+		report.add(w.count())
+		report.LongestGap = max(report.LongestGap, w.longestGap)
+		if w.isStalled() {
+			report.NeverResumed = true
+			report.LongestGap = max(report.LongestGap, w.stopCalled-w.lastAck)
+		}
+		acknowledged = append(acknowledged, w.acknowledged...)
+	}
+
+	sortRecords(acknowledged)
+	for _, r := range acknowledged {
+		report.Latencies = append(report.Latencies, r.answered-r.created)
+	}
+	return report
 }

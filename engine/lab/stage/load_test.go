@@ -1,7 +1,6 @@
 package stage_test
 
 import (
-	"math"
 	"slices"
 	"testing"
 	"time"
@@ -204,7 +203,71 @@ func TestLagOfAGroupUnderLoad(t *testing.T) {
 	assert.Len(t, g.Processed(1), 51)
 
 	s.PowerOff(1)
-	assert.True(t, math.IsNaN(g.Lag(flights)))
+	assert.Zero(t, g.Lag(flights))
+}
+
+func TestLoadsGoOnAfterAnotherIsStopped(t *testing.T) {
+	s := stage.Open(stage.Options{Brokers: 5, Seed: 1})
+	s.CreateTopic("flights", 2, 1)
+	dead := s.StartLoad(partition(1), stage.AcksAll, stage.LoadOptions{})
+	healthy := s.StartLoad(flights, stage.AcksAll, stage.LoadOptions{})
+	s.PowerOff(s.Leader(partition(1)))
+	s.Advance(time.Second)
+
+	assert.True(t, dead.Stop().NeverResumed)
+	s.Advance(time.Second)
+
+	report := healthy.Stop()
+	assert.InDelta(t, 100, report.Acknowledged, 2, "the time inside the first Stop does not count")
+	assert.Less(t, report.LongestGap, 30*time.Millisecond)
+	assert.Len(t, s.Read(flights), report.Acknowledged)
+}
+
+func TestFaultBetweenTwoStopsCounts(t *testing.T) {
+	s := stage.Open(stage.Options{})
+	s.CreateTopic("flights", 1, 1)
+	first := s.StartLoad(flights, stage.AcksAll, stage.LoadOptions{})
+	second := s.StartLoad(flights, stage.AcksAll, stage.LoadOptions{})
+	s.Advance(110 * time.Millisecond)
+
+	assert.Zero(t, first.Stop().Lost)
+	s.Wipe(1)
+	assert.Equal(t, 6, second.Stop().Lost)
+}
+
+func TestOutageBehindAnAcknowledgmentInFlightCounts(t *testing.T) {
+	s := stage.Open(stage.Options{Latency: 10 * time.Millisecond})
+	s.CreateTopic("flights", 1, 1)
+	load := s.StartLoad(flights, stage.AcksAll, stage.LoadOptions{Rate: 200})
+	s.Advance(15 * time.Millisecond)
+	s.PowerOff(1)
+
+	assert.True(t, load.Stop().NeverResumed)
+}
+
+func TestSeedMovesTheLoadsPhase(t *testing.T) {
+	sum := stage.Summarize(stage.Sweep(8, stage.Options{}, func(s *stage.Stage) stage.Report {
+		s.CreateTopic("flights", 1, 3)
+		load := s.StartLoad(flights, stage.AcksAll, stage.LoadOptions{Rate: 200})
+		s.Advance(100 * time.Millisecond)
+		s.KillProcess(s.Leader(flights))
+		return load.Stop()
+	}))
+	assert.Positive(t, sum.Doubled, "a kill after a round wait meets a request in some seeds")
+}
+
+func TestLoadKeepsUpOverASlowNetwork(t *testing.T) {
+	for _, c := range []struct{ seed, partitions int }{{0, 1}, {1, 1}, {1, 4}} {
+		s := stage.Open(stage.Options{Latency: 40 * time.Millisecond, Seed: c.seed})
+		s.CreateTopic("flights", c.partitions, 3)
+		load := s.StartTopicLoad("flights", stage.AcksAll, stage.LoadOptions{Rate: 5000})
+		s.Advance(2 * time.Second)
+
+		report := load.Stop()
+		assert.Zero(t, report.Refused, c)
+		assert.GreaterOrEqual(t, report.Acknowledged, 10_000, c)
+		assert.Less(t, report.Latencies.Quantile(1), 600*time.Millisecond, "%v: a queue builds up", c)
+	}
 }
 
 func TestInvalidLoadsAndTimeouts(t *testing.T) {
@@ -212,12 +275,15 @@ func TestInvalidLoadsAndTimeouts(t *testing.T) {
 	s.CreateTopic("flights", 1, 3)
 
 	for want, call := range map[string]func(){
-		"Rate is -1":             func() { s.StartLoad(flights, stage.AcksAll, stage.LoadOptions{Rate: -1}) },
-		"DeliveryTimeout is 5ns": func() { s.StartLoad(flights, stage.AcksAll, stage.LoadOptions{DeliveryTimeout: 5}) },
-		"acks value 0":           func() { s.StartLoad(flights, 0, stage.LoadOptions{}) },
-		"does not exist":         func() { s.StartLoad(stage.Partition{Topic: "x"}, stage.AcksAll, stage.LoadOptions{}) },
-		"SessionTimeout is 9ns":  func() { stage.Open(stage.Options{SessionTimeout: 9}) },
-		"SessionTimeout is 250":  func() { stage.Open(stage.Options{SessionTimeout: 250 * time.Millisecond}) },
+		"Rate is -1":               func() { s.StartLoad(flights, stage.AcksAll, stage.LoadOptions{Rate: -1}) },
+		"DeliveryTimeout is 5ns":   func() { s.StartLoad(flights, stage.AcksAll, stage.LoadOptions{DeliveryTimeout: 5}) },
+		"acks value 0":             func() { s.StartLoad(flights, 0, stage.LoadOptions{}) },
+		"does not exist":           func() { s.StartLoad(stage.Partition{Topic: "x"}, stage.AcksAll, stage.LoadOptions{}) },
+		`no broker is in rack "a"`: func() { s.StartLoad(flights, stage.AcksAll, stage.LoadOptions{Rack: "a"}) },
+		"x/0 does not exist":       func() { s.StartTopicLoad("x", stage.AcksAll, stage.LoadOptions{}) },
+		"internal topic":           func() { s.StartTopicLoad("__groups", stage.AcksAll, stage.LoadOptions{}) },
+		"SessionTimeout is 9ns":    func() { stage.Open(stage.Options{SessionTimeout: 9}) },
+		"SessionTimeout is 250":    func() { stage.Open(stage.Options{SessionTimeout: 250 * time.Millisecond}) },
 	} {
 		assert.Contains(t, panicText(call), want)
 	}

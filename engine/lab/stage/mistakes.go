@@ -77,6 +77,15 @@ func (s *Stage) rememberTopics() {
 	}
 }
 
+// partitions returns the partitions of a topic, or none if it has never existed.
+func (s *Stage) partitions(topic string) (all []Partition) {
+	s.rememberTopics()
+	for id := range s.partitionCounts[topic] {
+		all = append(all, Partition{Topic: topic, ID: id})
+	}
+	return all
+}
+
 // checkReplica checks the arguments of a method that inspects one replica, and returns its broker.
 func (s *Stage) checkReplica(id BrokerID, p Partition) *broker {
 	b := s.broker(id)

@@ -14,6 +14,7 @@ import (
 
 // Cut isolates a broker: messages between it and the other brokers are silently dropped. Clients still reach it.
 func (s *Stage) Cut(id BrokerID) {
+	s.resumeLoads()
 	s.isolated[s.broker(id).id] = true
 	for _, o := range s.brokers {
 		if o.id != id {
@@ -29,6 +30,7 @@ func (s *Stage) isolatedFromAll(b *broker) bool {
 
 // Join restores the link between two brokers.
 func (s *Stage) Join(a, b BrokerID) {
+	s.resumeLoads()
 	a, b = s.broker(a).id, s.broker(b).id
 	delete(s.cut, [2]BrokerID{a, b})
 	delete(s.cut, [2]BrokerID{b, a})
@@ -44,24 +46,32 @@ func (s *Stage) Reconnect(id BrokerID) {
 	}
 }
 
-// Heal removes all network partitions, delays and stalls of replication.
+// Heal removes all network partitions, the delays of Slow, and stalls of replication.
 func (s *Stage) Heal() {
+	s.resumeLoads()
 	clear(s.isolated)
 	clear(s.cut)
 	clear(s.slow)
 	clear(s.lagging)
+	for _, link := range s.rackLinks {
+		link.isCut = false
+	}
 }
 
 // StallReplication keeps a broker from fetching as a follower until Heal is called, as a slow disk
 // would. It still sends heartbeats, votes in the controller quorum, and serves the partitions that
 // it leads. Its leaders remove it from their ISRs after Options.LagTimeout.
-func (s *Stage) StallReplication(id BrokerID) { s.lagging[s.broker(id).id] = true }
+func (s *Stage) StallReplication(id BrokerID) {
+	s.resumeLoads()
+	s.lagging[s.broker(id).id] = true
+}
 
 // Slow delays the messages from and to a broker.
 func (s *Stage) Slow(id BrokerID, by time.Duration) {
 	if by < 0 {
 		panic(fmt.Sprintf("stage: the delay %v is negative; use 0 for none", by))
 	}
+	s.resumeLoads()
 	s.slow[s.broker(id).id] = by
 }
 

@@ -38,11 +38,14 @@ func BenchmarkGapBesideRealBrokers(b *testing.B) {
 					measured = append(measured, measureGaps(b, session)...)
 				}
 			}
-
-			b.Logf("stage: min %s, %s", figure.Duration(slices.Min(simulated)), figure.Durations(simulated))
-			b.Logf("real:  min %s, %s", figure.Duration(slices.Min(measured)), figure.Durations(measured))
+			logGaps(b, simulated, measured)
 		})
 	}
+}
+
+func logGaps(b *testing.B, simulated, measured []time.Duration) {
+	b.Logf("stage: min %s, %s", figure.Duration(slices.Min(simulated)), figure.Durations(simulated))
+	b.Logf("real:  min %s, %s", figure.Duration(slices.Min(measured)), figure.Durations(measured))
 }
 
 func simulateGap(s *stage.Stage) time.Duration {
@@ -91,12 +94,7 @@ func measureGap(
 		return 0, err
 	}
 
-	// These options make franz-go retry as a Load does.
-	const backoff = 100 * time.Millisecond
-	producer, err := kgo.NewClient(
-		kgo.SeedBrokers(lab.KafkaBroker(lab.OneOf(cluster, 1)), lab.KafkaBroker(lab.OneOf(cluster, 2))),
-		kgo.DisableIdempotentWrite(), kgo.ProducerLinger(0), kgo.RecordPartitioner(kgo.ManualPartitioner()),
-		kgo.RetryBackoffFn(func(int) time.Duration { return backoff }), kgo.MetadataMinAge(backoff))
+	producer, err := newRealProducer(cluster)
 	if err != nil {
 		return 0, err
 	}
@@ -126,6 +124,15 @@ func measureGap(
 	lab.KillBroker(lab.OneOf(cluster, int(leader)))
 	err = writeFor(time.Second)
 	return longest, err
+}
+
+// newRealProducer returns a franz-go client that retries as a Load does.
+func newRealProducer(cluster string) (*kgo.Client, error) {
+	const backoff = 100 * time.Millisecond
+	return kgo.NewClient(
+		kgo.SeedBrokers(lab.KafkaBroker(lab.OneOf(cluster, 1)), lab.KafkaBroker(lab.OneOf(cluster, 2))),
+		kgo.DisableIdempotentWrite(), kgo.ProducerLinger(0), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		kgo.RetryBackoffFn(func(int) time.Duration { return backoff }), kgo.MetadataMinAge(backoff))
 }
 
 // createTopic waits until the brokers have formed a cluster.

@@ -2,6 +2,7 @@ package stage
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"logbook/engine/commitlog"
@@ -61,6 +62,47 @@ func (s *Stage) Produce(at BrokerID, p service.Partition, acks replica.Acks, val
 func (s *Stage) UntilInSync(p Partition, n int) {
 	s.await(fmt.Sprintf("an ISR of size %d", n), func() bool { return len(s.leaderStatus(p).ISR) == n }, p)
 	s.checkPartition(p)
+}
+
+// UntilAllInSync runs the cluster until every broker serves, and every partition has a leader and
+// all its replicas in sync. A rolling restart waits for that before it stops the next broker.
+func (s *Stage) UntilAllInSync() {
+	const checkEvery = 10 * time.Millisecond // a check after every event would be slow
+
+	var nextCheck time.Duration
+	s.await("every replica to be in sync", func() bool {
+		if s.Now() < nextCheck {
+			return false
+		}
+		if s.isAllInSync() {
+			return true
+		}
+		nextCheck = s.Now() + checkEvery
+		return false
+	})
+}
+
+func (s *Stage) isAllInSync() bool {
+	if slices.ContainsFunc(s.brokers, func(b *broker) bool { return !s.isServing(b) }) {
+		return false
+	}
+
+	image := s.adminService().Image()
+	for _, name := range image.Topics() {
+		for id := range image.Topic(name).Partitions {
+			p := Partition{Topic: name, ID: id}
+			a, _ := image.Assignment(p)
+			if min(len(a.ISR), len(s.leaderStatus(p).ISR)) < len(a.Replicas) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// isServing reports whether a broker runs, and the controller has admitted it since it started.
+func (s *Stage) isServing(b *broker) bool {
+	return b.up && b.service.CaughtUp() && s.adminService().Image().Usable(b.id)
 }
 
 // UntilLed runs the cluster until p has a leader other than the given broker, and returns that leader. Pass 0 to accept

@@ -26,6 +26,15 @@ type Counts struct {
 	RefusedButStored int `unit:"records"`
 }
 
+func (c *Counts) add(other Counts) {
+	c.Acknowledged += other.Acknowledged
+	c.Refused += other.Refused
+	c.Lost += other.Lost
+	c.Doubled += other.Doubled
+	c.Unavailable += other.Unavailable
+	c.RefusedButStored += other.RefusedButStored
+}
+
 // describe leaves out the rare outcomes that did not occur.
 func (c Counts) describe() string {
 	text := fmt.Sprintf("%d acknowledged, %d refused, %d lost, %d doubled",
@@ -44,15 +53,15 @@ type Report struct {
 	Seed int
 	Acks Acks
 	Counts
-	// LongestGap is the longest time without an acknowledgment. Without a fault, it is about the
-	// time between two records.
-	LongestGap time.Duration
-	// NeverResumed says that the load ended in an outage from which the cluster does not recover by
-	// itself. That gap counts only up to the call of Stop.
+	// LongestGap is the longest time for which one partition acknowledged nothing. Without a fault,
+	// it is about the time between two records of a partition.
+	LongestGap time.Duration `endless:"NeverResumed"`
+	// NeverResumed says that a partition ended in an outage from which the cluster does not recover by
+	// itself. That gap counts only up to the call of Stop, and tables and charts show it as endless.
 	NeverResumed bool
 	// Latencies has the time from each acknowledged record's creation to its acknowledgment,
 	// including any retries, in the order of the records.
-	Latencies []time.Duration
+	Latencies Durations
 }
 
 // String describes the report in one line.
@@ -65,13 +74,20 @@ func (r Report) String() string {
 		r.Acks.Setting(), r.describe(), gap, figure.Durations(r.Latencies))
 }
 
+func (r Report) wholeGap() time.Duration {
+	if r.NeverResumed {
+		return Forever
+	}
+	return r.LongestGap
+}
+
 // Summary is the total of several reports, such as those of a [Sweep].
 type Summary struct {
 	Acks Acks
 	Counts
-	LongestGaps  []time.Duration // one for each report
-	NeverResumed int             `unit:"runs"`
-	Latencies    []time.Duration
+	LongestGaps  Durations // one for each report; Forever if writes never resumed
+	NeverResumed int       `unit:"runs"`
+	Latencies    Durations
 	// WorstSeed is the seed that lost the most records. Among equals, it is the one with the
 	// longest gap.
 	WorstSeed int
@@ -91,19 +107,14 @@ func Summarize(reports []Report) Summary {
 				"make a summary for each setting", sum.Acks.Setting(), r.Acks.Setting()))
 		}
 
-		sum.Acknowledged += r.Acknowledged
-		sum.Refused += r.Refused
-		sum.Lost += r.Lost
-		sum.Doubled += r.Doubled
-		sum.Unavailable += r.Unavailable
-		sum.RefusedButStored += r.RefusedButStored
-		sum.LongestGaps = append(sum.LongestGaps, r.LongestGap)
+		sum.add(r.Counts)
+		sum.LongestGaps = append(sum.LongestGaps, r.wholeGap())
 		sum.Latencies = append(sum.Latencies, r.Latencies...)
 		if r.NeverResumed {
 			sum.NeverResumed++
 		}
 
-		if r.Lost > worst.Lost || r.Lost == worst.Lost && r.LongestGap > worst.LongestGap {
+		if r.Lost > worst.Lost || r.Lost == worst.Lost && r.wholeGap() > worst.wholeGap() {
 			worst = r
 		}
 	}

@@ -20,7 +20,7 @@ func TestSummarize(t *testing.T) {
 	reports := []stage.Report{report(1, 0, 8*time.Second), report(2, 5, time.Second), report(3, 5, 2*time.Second)}
 
 	assert.Equal(t, "acks=1 in 3 runs: 30 acknowledged, 3 refused, 10 lost, 6 doubled, 9 unavailable, "+
-		"12 refused but stored; longest gap median 2s, max 8s, and writes never resumed in 1 run; "+
+		"12 refused but stored; longest gap median 2s, max forever, and writes never resumed in 1 run; "+
 		"latency median 1s, max 4s; worst seed 3",
 		stage.Summarize(reports).String())
 

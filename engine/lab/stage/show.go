@@ -71,12 +71,19 @@ func (s *Stage) describeRole(b *broker, p Partition) string {
 // Watch starts a new recording of the messages between brokers. Later sequence diagrams show only the messages from
 // this call on.
 func (s *Stage) Watch() {
+	s.isUnwatched = false
 	s.records.Clear()
 	s.raft.clear()
 }
 
 // ShowRecords draws a sequence diagram of the messages that leaders and followers exchanged to replicate records.
-func (s *Stage) ShowRecords() { s.records.Show() }
+// In a [Sweep], which saves the time of recording them, call [Stage.Watch] first.
+func (s *Stage) ShowRecords() {
+	if s.isUnwatched {
+		panic("stage: ShowRecords has nothing to draw, because a sweep records no messages; call Watch before them")
+	}
+	s.records.Show()
+}
 
 // ShowTalk draws the controller quorum's Raft messages as a sequence diagram.
 func (s *Stage) ShowTalk() { lab.ShowDiagram(&s.raft.d) }

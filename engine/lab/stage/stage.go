@@ -1,6 +1,6 @@
 // Package stage (teaching API) runs a cluster deterministically, in one goroutine and in virtual time.
 // The brokers are the real ones (package service). Their disks, network and clock are simulated, and the caller injects faults.
-// It is the place to start an experiment with failures, in a notebook or in a test. [Stage.StartLoad] measures what a
+// It is the place to start an experiment with failures, in a notebook or in a test. [Stage.StartTopicLoad] measures what a
 // failure costs, and [Sweep] repeats an experiment over many seeds.
 //
 // A method panics if it has to act on or look into a broker that does not exist. For an unknown partition, a query
@@ -16,6 +16,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"logbook/engine/controller/quorum"
@@ -44,29 +45,48 @@ type Options struct {
 	// default is 500 ms, and Kafka's is 9 s.
 	SessionTimeout time.Duration
 
+	// KafkaTimeouts replaces the stage's short default timeouts with Apache Kafka's: a SessionTimeout
+	// of 9 s, a LagTimeout of 30 s that also applies to a disconnected follower, a DeliveryTimeout of
+	// 2 minutes with 30 s for each request, and a session timeout of 45 s for consumers.
+	KafkaTimeouts bool
+
+	// Racks has the rack of each broker, such as {"east", "east", "west"}. The replicas of a partition
+	// are spread over as many racks as possible. Brokers may then be left out.
+	Racks []string
+
 	// Seed, unless it is 0, varies the run: each message takes 0.5 to 1.5 times Latency, and the
-	// brokers start at different moments and draw other election timeouts. The same seed gives the
-	// same run.
+	// brokers and loads start at different moments, and the brokers draw other election timeouts. The
+	// same seed gives the same run.
 	Seed int
 }
 
 // Stage is a simulated cluster. It is not safe for concurrent use.
 type Stage struct {
-	opt      Options
-	began    time.Time
-	now      time.Time
-	events   []event // in the order in which they will run
-	stalled  int     // the number of events run since the clock last advanced, used to detect a livelock
-	brokers  []*broker
-	cut      map[[2]BrokerID]bool // links that drop messages, by sender and receiver
-	isolated map[BrokerID]bool    // brokers that are currently cut off from the network
-	slow     map[BrokerID]time.Duration
-	lagging  map[BrokerID]bool // brokers whose replication is stalled
-	messages []*Message        // in flight, oldest first
-	raft     *raftDiagram
-	records  *lab.Recorder
-	chance   chance
-	loaded   int // the number of records that loads have created
+	opt           Options
+	timeouts      timeouts
+	began         time.Time
+	now           time.Time
+	events        eventQueue
+	noTimerBefore time.Time // no broker has a timer that is due earlier; zero if that is unknown
+	stalled       int       // the number of events run since the clock last advanced, used to detect a livelock
+	brokers       []*broker
+	cut           map[[2]BrokerID]bool // links that drop messages, by sender and receiver
+	isolated      map[BrokerID]bool    // brokers that are currently cut off from the network
+	slow          map[BrokerID]time.Duration
+	lagging       map[BrokerID]bool // brokers whose replication is stalled
+	messages      []*Message        // in flight, oldest first
+	raft          *raftDiagram
+	records       *lab.Recorder
+	chance        chance
+
+	isUnwatched bool // records is off, as in a sweep until Watch
+
+	loads          []*Load
+	loaded         int  // the number of records that loads have created
+	areLoadsPaused bool // since a call of Stop
+	committed      committedLogs
+	processedAt    map[groupValue]time.Duration
+	rackLinks      map[[2]string]*rackLink // by the racks' names, in ascending order
 
 	partitionCounts map[string]int  // of every topic that has existed
 	kinds           map[string]bool // the kinds of message that InFlight can ask for
@@ -74,11 +94,6 @@ type Stage struct {
 	awaited         []Partition     // the unknown partitions that such a condition has named
 	warned          map[string]bool
 	onWarning       func(text string)
-}
-
-type event struct {
-	at time.Time
-	do func()
 }
 
 // Brokers send a heartbeat every HealthEvery. The default session timeout is FailAfter-1 such intervals, or 500 ms.
@@ -89,21 +104,49 @@ const (
 
 const defaultSessionTimeout = (FailAfter - 1) * HealthEvery
 
+// timeouts are the defaults that Options.KafkaTimeouts chooses between.
+type timeouts struct {
+	session, lag, unreachable, write   time.Duration // of brokers; zero is the engine's default
+	delivery, request                  time.Duration // of loads
+	consumerSession, consumerHeartbeat time.Duration
+}
+
+var (
+	shortTimeouts = timeouts{
+		session: defaultSessionTimeout, lag: time.Second, delivery: 2 * time.Second, request: time.Hour,
+		consumerSession: time.Second, consumerHeartbeat: 200 * time.Millisecond,
+	}
+	kafkaTimeouts = timeouts{
+		session: 9 * time.Second, lag: 30 * time.Second, write: 30 * time.Second,
+		delivery: 2 * time.Minute, request: 30 * time.Second,
+		consumerSession: 45 * time.Second, consumerHeartbeat: 3 * time.Second,
+	}
+)
+
 // Open creates a cluster and starts its brokers.
 func Open(opt Options) *Stage { return open(opt, printWarning) }
 
 func open(opt Options, onWarning func(string)) *Stage {
-	opt.Brokers = cmp.Or(opt.Brokers, 3)
+	limits := shortTimeouts
+	if opt.KafkaTimeouts {
+		limits = kafkaTimeouts
+		limits.unreachable = cmp.Or(opt.LagTimeout, limits.lag)
+	}
+
+	opt.Brokers = cmp.Or(opt.Brokers, len(opt.Racks), 3)
 	opt.Controller = cmp.Or(opt.Controller, quorum.Name)
-	opt.LagTimeout = cmp.Or(opt.LagTimeout, time.Second)
+	opt.LagTimeout = cmp.Or(opt.LagTimeout, limits.lag)
 	opt.Latency = cmp.Or(opt.Latency, time.Millisecond)
-	opt.SessionTimeout = cmp.Or(opt.SessionTimeout, defaultSessionTimeout)
+	opt.SessionTimeout = cmp.Or(opt.SessionTimeout, limits.session)
 	opt.Settings = maps.Clone(opt.Settings)
 	if opt.Latency < 0 {
 		panic("stage: Options.Latency is negative; use 0 for the default")
 	}
 	if opt.Brokers < 0 {
 		panic("stage: Options.Brokers is negative; use 0 for the default")
+	}
+	if len(opt.Racks) > 0 && (len(opt.Racks) != opt.Brokers || slices.Contains(opt.Racks, "")) {
+		panic(fmt.Sprintf("stage: Options.Racks is %q; name a rack for each of the %d brokers", opt.Racks, opt.Brokers))
 	}
 	if d := opt.SessionTimeout; d < 2*HealthEvery || d > time.Minute || d%HealthEvery != 0 {
 		panic(fmt.Sprintf("stage: Options.SessionTimeout is %v; "+
@@ -115,10 +158,15 @@ func open(opt Options, onWarning func(string)) *Stage {
 		cut: map[[2]BrokerID]bool{}, isolated: map[BrokerID]bool{}, slow: map[BrokerID]time.Duration{},
 		partitionCounts: map[string]int{}, warned: map[string]bool{}, kinds: map[string]bool{"Fetch": true, "FetchResponse": true, "NewLeader": true},
 		lagging: map[BrokerID]bool{}, chance: newChance(opt.Seed), onWarning: onWarning,
+		timeouts: limits, processedAt: map[groupValue]time.Duration{}, rackLinks: map[[2]string]*rackLink{},
 	}
 	s.now = s.began
+	s.committed = committedLogs{ends: map[Partition]committedEnd{}, offsets: map[groupPartition]int64{}}
 	for id := range BrokerID(opt.Brokers) {
 		s.brokers = append(s.brokers, &broker{id: id + 1, disk: vfs.NewMem()})
+	}
+	for i, rack := range opt.Racks {
+		s.brokers[i].rack = rack
 	}
 	for _, b := range s.brokers {
 		s.Start(b.id)

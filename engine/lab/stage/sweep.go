@@ -113,6 +113,7 @@ func (w *sweep) runOne(i int, run func(i int, s *Stage)) error {
 		opt := w.opt
 		opt.Seed += i
 		s := open(opt, func(text string) { w.warnings[i] = append(w.warnings[i], text) })
+		s.isUnwatched = true
 		opened := s.Now()
 		run(i, s)
 		if s.Now() == opened && !s.chance.isDrawn {

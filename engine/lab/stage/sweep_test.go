@@ -68,6 +68,17 @@ func TestSweepNamesItsLowestFailingSeed(t *testing.T) {
 	assert.False(t, <-hasReturned)
 }
 
+func TestSweepRecordsMessagesOnlyAfterWatch(t *testing.T) {
+	s := stage.Sweep(1, stage.Options{}, func(s *stage.Stage) *stage.Stage {
+		s.Advance(time.Millisecond)
+		return s
+	})[0]
+	assert.Contains(t, panicText(s.ShowRecords), "call Watch")
+
+	s.Watch()
+	assert.NotPanics(t, s.ShowRecords)
+}
+
 // BenchmarkSweep runs 200 failovers, each with five seconds of load.
 func BenchmarkSweep(b *testing.B) {
 	for b.Loop() {

@@ -11,11 +11,7 @@ import (
 	"logbook/engine/service"
 )
 
-const (
-	sessionTimeout    = time.Second            // session.timeout.ms
-	heartbeatInterval = 200 * time.Millisecond // heartbeat.interval.ms
-	idleBackoff       = 30 * time.Millisecond  // the pause after a poll that returned nothing
-)
+const idleBackoff = 30 * time.Millisecond // the pause after a poll that returned nothing
 
 // State is what a consumer is doing.
 type State string
@@ -81,14 +77,14 @@ func (c *consumer) heartbeat() {
 	if c.member.ID != "" && c.State != Joining && c.State != Evicted {
 		c.member.Heartbeat()
 	}
-	c.network.After(heartbeatInterval, c.heartbeat)
+	c.network.After(c.group.opt.HeartbeatInterval, c.heartbeat)
 }
 
 func (c *consumer) join() {
 	c.Status = Status{State: Joining}
 	c.member.Join(group.Request{
 		NewMember: fmt.Sprint(c.name, ".", c.member.Expirations), Topics: []string{c.group.topic},
-		SessionTimeout: sessionTimeout, RebalanceTimeout: c.group.opt.MaxPollInterval,
+		SessionTimeout: c.group.opt.SessionTimeout, RebalanceTimeout: c.group.opt.MaxPollInterval,
 	}, func(err error) {
 		if err != nil {
 			c.network.After(retryBackoff, c.join)
@@ -211,7 +207,6 @@ func (c *consumer) commit(offsets map[service.Partition]int64, then func()) {
 	if c.State != Evicted {
 		c.State = Committing
 	}
-	c.group.sentCommit = true
 	c.member.Commit(offsets, func(err error) {
 		switch code, _ := fault.Of(err); {
 		case err == nil:

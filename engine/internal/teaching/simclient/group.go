@@ -14,6 +14,9 @@ type GroupOptions struct {
 	MaxPollRecords  int
 	MaxPollInterval time.Duration
 	ProcessingTime  time.Duration
+
+	SessionTimeout    time.Duration // session.timeout.ms
+	HeartbeatInterval time.Duration // heartbeat.interval.ms
 }
 
 // Group is an application that runs as numbered consumers in one consumer group.
@@ -24,7 +27,6 @@ type Group struct {
 	consumers   map[int]*consumer // the latest process of each consumer
 	processed   map[int][]string
 	starts      int
-	sentCommit  bool
 	observe     func(Event)
 
 	committed     map[service.Partition]int64
@@ -47,6 +49,15 @@ func NewGroup(cluster Cluster, name, topic string, opt GroupOptions) *Group {
 		cluster: cluster, name: name, topic: topic, opt: opt, consumers: map[int]*consumer{}, processed: map[int][]string{}, observe: func(Event) {},
 	}
 }
+
+// Name returns the group's name.
+func (g *Group) Name() string { return g.name }
+
+// Topic returns the topic that the group subscribes to.
+func (g *Group) Topic() string { return g.topic }
+
+// Options returns the options that NewGroup was given.
+func (g *Group) Options() GroupOptions { return g.opt }
 
 // Cluster returns the cluster that NewGroup was given.
 func (g *Group) Cluster() Cluster { return g.cluster }
@@ -80,9 +91,6 @@ func (g *Group) Status(n int) Status {
 
 // Processed returns the values that consumer n has processed, including those before its restarts.
 func (g *Group) Processed(n int) []string { return g.processed[n] }
-
-// HasSentCommit reports whether any consumer has tried to commit.
-func (g *Group) HasSentCommit() bool { return g.sentCommit }
 
 // Coordinator returns the group's coordinator, or 0 if there is none.
 func (g *Group) Coordinator() service.BrokerID { return g.cluster.Leader(groupsPartition) }
