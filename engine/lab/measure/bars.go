@@ -36,12 +36,12 @@ func newBars(d dataset, value string, by []string) figure.Bars {
 			"pass at most %d, or use ShowLines or ShowDistribution", figure.Count(int64(n), "row"), maxBars))
 	}
 
-	lengths, columns := d.axis(value), d.selectColumns(by)
+	lengths := d.axis(value)
 	bars := figure.Bars{Title: composeTitle(value, by), ValueAxis: lengths.title, Values: lengths.values}
-	for row := range d.rows.Len() {
+	for row, name := range d.nameRows(by) {
 		text := "row " + strconv.Itoa(row)
 		if len(by) > 0 {
-			text = label.Shorten(figure.EscapeControls(d.label(row, columns)), maxLabel)
+			text = label.Shorten(figure.EscapeControls(name.label), maxLabel)
 		}
 		bars.Labels = append(bars.Labels, text)
 	}

@@ -12,8 +12,8 @@ import (
 	"logbook/engine/lab"
 )
 
-// maxListedPoints is the length beyond which a line's text is a summary, and its picture thinned.
-const maxListedPoints = 1000
+// A line of over maxListedPoints points has a summary as its text, with sampledPoints of them.
+const maxListedPoints, sampledPoints = 100, 11
 
 // Chart is a line chart. [ShowLines] builds one from a slice of structs.
 type Chart struct {
@@ -42,8 +42,8 @@ func (p Point) isGap() bool { return !figure.CanDraw(p.X) || !figure.CanDraw(p.Y
 // Show draws the chart in a notebook. Outside a notebook it prints the data.
 func (c Chart) Show() { lab.ShowSVG(c.SVG(), c.Text()) }
 
-// Text returns the chart's data, one series per line. For a series of over 1,000 points, it gives
-// their range and their checksum.
+// Text returns the chart's data, one series per line. For a series of over 100 points, it gives
+// their range, their checksum, and some of them.
 func (c Chart) Text() string {
 	noteIf := func(isSet bool, note string) string {
 		if isSet {
@@ -80,8 +80,13 @@ func (l Line) describePoints() string {
 		}
 		return formatCompact(slices.Min(values)) + " to " + formatCompact(slices.Max(values))
 	}
-	return fmt.Sprintf(" %s at %s (%s, checksum %s),", describeRange(Point.y), describeRange(Point.x),
-		figure.Count(int64(len(l.Points)), "point"), label.Checksum(list))
+	var sample Line
+	for i := range sampledPoints {
+		sample.Points = append(sample.Points, l.Points[i*(len(l.Points)-1)/(sampledPoints-1)])
+	}
+	return fmt.Sprintf(" %s at %s (%s, checksum %s), such as%s",
+		describeRange(Point.y), describeRange(Point.x),
+		figure.Count(int64(len(l.Points)), "point"), label.Checksum(list), sample.describePoints())
 }
 
 func (c Chart) hasLogX() bool { return c.LogX && fitsLogScale(c.coordinates(Point.x)) }

@@ -26,7 +26,8 @@ const (
 	chartWidth, chartHeight = 510, 260
 	fontSize, titleSize     = 9, 11
 
-	maxDots = 60 // a line with more points has no dot on each
+	maxDots        = 60   // a line with more points has no dot on each
+	maxDrawnPoints = 1000 // a line with more points is thinned
 )
 
 var lineColors = []color.Color{
@@ -44,20 +45,14 @@ func (c Chart) SVG() string {
 	legend.TextStyle.Font = p.X.Label.TextStyle.Font
 
 	width := max(chartWidth, textWidth(p.Title.Text, titleSize)+30, textWidth(p.X.Label.Text, fontSize)+90)
-	for i, l := range c.Lines {
-		style := addLine(p, l, i)
+	for i, thickness := range lineWidths(p, c.Lines) {
+		l := c.Lines[i]
+		style := addLine(p, l, i, thickness)
 		if name := shorten(l.Name); name != "" {
 			legend.Add(name, &plotter.Line{LineStyle: style})
 			width = max(width, textWidth(name, fontSize)+48)
 		}
 	}
-
-	setRange(&p.X, c.coordinates(Point.x), c.hasLogX())
-	heights := c.coordinates(Point.y)
-	if !c.hasLogY() {
-		heights = append(heights, 0)
-	}
-	setRange(&p.Y, heights, c.hasLogY())
 
 	legendHeight := legend.Rectangle(draw.Canvas{}).Size().Y
 	height := max(chartHeight, textWidth(p.Y.Label.Text, fontSize)+70) + legendHeight
@@ -76,7 +71,7 @@ func (c Chart) SVG() string {
 	return fmt.Sprintf(`<svg role="img" aria-label="%s" `, html.EscapeString(c.Text())) + svg
 }
 
-// newPlot returns a plot with the chart's titles.
+// newPlot returns a plot with the chart's titles and axes.
 func newPlot(c Chart) *plot.Plot {
 	p := plot.New()
 	p.Title.Text, p.X.Label.Text, p.Y.Label.Text = figure.EscapeControls(c.Title), shorten(c.X), shorten(c.Y)
@@ -91,7 +86,23 @@ func newPlot(c Chart) *plot.Plot {
 	grid := plotter.NewGrid()
 	grid.Vertical.Color, grid.Horizontal.Color = color.Gray{0xdd}, color.Gray{0xdd}
 	p.Add(grid)
+
+	setRange(&p.X, c.coordinates(Point.x), c.hasLogX())
+	heights := c.coordinates(Point.y)
+	if !c.hasLogY() && !isNarrow(heights) {
+		heights = append(heights, 0)
+	}
+	setRange(&p.Y, heights, c.hasLogY())
 	return p
+}
+
+// isNarrow reports whether values vary, but so little that they would look flat beside zero.
+func isNarrow(values []float64) bool {
+	if len(values) == 0 {
+		return false
+	}
+	low, high := slices.Min(values), slices.Max(values)
+	return low < high && high-low < max(high, -low)/5
 }
 
 func shorten(text string) string { return label.Shorten(figure.EscapeControls(text), maxLabel) }
@@ -100,8 +111,8 @@ func shorten(text string) string { return label.Shorten(figure.EscapeControls(te
 func textWidth(text string, size int) vg.Length { return vg.Length(label.Width(text, size)) * 1.25 }
 
 // addLine draws the line with the given index, and returns its style.
-func addLine(p *plot.Plot, l Line, index int) draw.LineStyle {
-	style := draw.LineStyle{Color: lineColors[index%len(lineColors)], Width: 1.5}
+func addLine(p *plot.Plot, l Line, index int, width vg.Length) draw.LineStyle {
+	style := draw.LineStyle{Color: lineColors[index%len(lineColors)], Width: width}
 	if round := index / len(lineColors); round > 0 { // the colors repeat
 		style.Dashes = []vg.Length{max(1, 8/vg.Length(round*round)), 3}
 	}
@@ -114,7 +125,7 @@ func addLine(p *plot.Plot, l Line, index int) draw.LineStyle {
 		p.Add(line)
 
 		if len(part) == 1 || !l.Steps && len(l.Points) <= maxDots {
-			dot := draw.GlyphStyle{Color: style.Color, Shape: draw.CircleGlyph{}, Radius: 2}
+			dot := draw.GlyphStyle{Color: style.Color, Shape: draw.CircleGlyph{}, Radius: 2 + (width-lineWidth)/2}
 			p.Add(&plotter.Scatter{XYs: part, GlyphStyle: dot})
 		}
 	}
@@ -124,11 +135,11 @@ func addLine(p *plot.Plot, l Line, index int) draw.LineStyle {
 // thin cuts a long line into more pieces than a chart is wide in points. Of each, it keeps the
 // ends, the lowest and the highest point, and the first gap, so no peak disappears.
 func thin(points []Point) (kept []Point) {
-	if len(points) <= maxListedPoints {
+	if len(points) <= maxDrawnPoints {
 		return points
 	}
 
-	for piece := range slices.Chunk(points, len(points)/maxListedPoints+1) {
+	for piece := range slices.Chunk(points, len(points)/maxDrawnPoints+1) {
 		keep := []int{0, len(piece) - 1}
 		if gap := slices.IndexFunc(piece, Point.isGap); gap >= 0 {
 			keep = append(keep, gap)

@@ -5,12 +5,15 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"logbook/engine/internal/figure"
 	"logbook/engine/replica"
 )
+
+var durationType, durationsType = reflect.TypeFor[time.Duration](), reflect.TypeFor[[]time.Duration]()
 
 // dataset is a user's slice, seen as rows and columns.
 type dataset struct {
@@ -24,6 +27,10 @@ type column struct {
 	unit  string
 	typ   reflect.Type // without pointers
 	index []int        // as in reflect.StructField
+
+	// endless, if set, is the bool beside a duration that says that the duration is only the start of
+	// something that never ended. The duration's tag names it, as in `endless:"NeverResumed"`.
+	endless *column
 }
 
 func newDataset[T any](rows []T) dataset {
@@ -45,6 +52,10 @@ func (d *dataset) addColumns(parent column, enclosing []reflect.Type) {
 		c := column{
 			name: parent.name + field.Name, unit: field.Tag.Get("unit"),
 			typ: dereferenceType(field.Type), index: slices.Concat(parent.index, field.Index),
+		}
+
+		if flag, ok := parent.typ.FieldByName(field.Tag.Get("endless")); ok {
+			c.endless = &column{typ: flag.Type, index: slices.Concat(parent.index, flag.Index)}
 		}
 
 		switch {
@@ -104,6 +115,10 @@ func (d dataset) selectColumns(names []string) (columns []column) {
 
 // value returns one field of one row, or nil if a nil pointer is in the way.
 func (d dataset) value(row int, c column) any {
+	if c.endless != nil && d.value(row, *c.endless) == true {
+		return figure.Forever
+	}
+
 	v := reflect.Indirect(d.rows.Index(row))
 	for _, i := range c.index {
 		if !v.IsValid() {
@@ -128,7 +143,7 @@ func (d dataset) value(row int, c column) any {
 
 func isNumber(t reflect.Type) bool { return reflect.Int <= t.Kind() && t.Kind() <= reflect.Float64 }
 
-func (c column) isDuration() bool { return c.typ == reflect.TypeFor[time.Duration]() }
+func (c column) isDuration() bool { return c.typ == durationType }
 
 // isQuantity tells numbers and durations from enumerations, whose String methods return words.
 func (c column) isQuantity() bool {
@@ -144,10 +159,6 @@ func formatValue(value any) string {
 		return v.Setting()
 	case time.Duration:
 		return figure.Duration(v)
-	case []time.Duration:
-		return figure.Durations(v)
-	case Times:
-		return figure.Durations(v)
 	case time.Time:
 		return v.Format("2006-01-02 15:04:05.999999999Z07:00")
 	case []byte:
@@ -159,17 +170,65 @@ func formatValue(value any) string {
 	switch v := reflect.ValueOf(value); v.Kind() {
 	case reflect.Float32, reflect.Float64:
 		return strings.ReplaceAll(figure.Number(v.Float()), ",", "") // like the integers beside it
+	case reflect.Slice:
+		if v.CanConvert(durationsType) {
+			return figure.Durations(v.Convert(durationsType).Interface().([]time.Duration))
+		}
 	case reflect.Func, reflect.Chan: // their addresses vary
 		return v.Type().String()
 	}
 	return fmt.Sprint(value)
 }
 
-// label names a row by some of its fields, such as "acks=all, MinISR=2". Text speaks for itself.
-func (d dataset) label(row int, columns []column) string {
+// formatExactly is formatValue without rounding.
+func formatExactly(value any) string {
+	switch v := reflect.ValueOf(value); {
+	case !v.IsValid():
+	case v.CanFloat():
+		return strconv.FormatFloat(v.Float(), 'g', -1, v.Type().Bits())
+	case v.Type() == durationType && value != figure.Forever, v.CanConvert(durationsType):
+		return fmt.Sprint(value)
+	}
+	return formatValue(value)
+}
+
+// rowName names a row by some of its fields.
+type rowName struct {
+	key   string // equal for rows that agree in those fields
+	label string // such as "acks=all, MinISR=2"
+}
+
+// nameRows rounds the numbers in a label, unless rows that differ would then have the same one.
+func (d dataset) nameRows(fields []string) []rowName {
+	columns := d.selectColumns(fields)
+	names := make([]rowName, d.rows.Len())
+	keys, isShared := map[string]string{}, map[string]bool{} // by label
+	for row := range names {
+		n := &names[row]
+		n.label = d.label(row, columns, formatValue)
+		for _, c := range columns {
+			n.key += strconv.Quote(formatExactly(d.value(row, c)))
+		}
+
+		if key, ok := keys[n.label]; ok && key != n.key {
+			isShared[n.label] = true
+		}
+		keys[n.label] = n.key
+	}
+
+	for row := range names {
+		if isShared[names[row].label] {
+			names[row].label = d.label(row, columns, formatExactly)
+		}
+	}
+	return names
+}
+
+// label gives the names of the fields, except for text, which speaks for itself.
+func (d dataset) label(row int, columns []column, format func(any) string) string {
 	var parts []string
 	for _, c := range columns {
-		text := cmp.Or(formatValue(d.value(row, c)), `""`)
+		text := cmp.Or(format(d.value(row, c)), `""`)
 		if c.isQuantity() || c.typ.Kind() == reflect.Bool {
 			text = c.name + "=" + text
 		}
@@ -178,10 +237,10 @@ func (d dataset) label(row int, columns []column) string {
 	return strings.Join(parts, ", ")
 }
 
-// group is the rows that have the same label.
+// group is the rows that agree in some fields.
 type group struct {
-	label string
-	rows  []int
+	rowName
+	rows []int
 }
 
 // maxGroups is the number of lines that color and dashes tell apart.
@@ -189,13 +248,11 @@ const maxGroups = 12
 
 // groupBy returns the groups in the order of their first rows.
 func (d dataset) groupBy(names []string) (groups []group) {
-	columns := d.selectColumns(names)
-	for row := range d.rows.Len() {
-		label := d.label(row, columns)
-		i := slices.IndexFunc(groups, func(g group) bool { return g.label == label })
+	for row, name := range d.nameRows(names) {
+		i := slices.IndexFunc(groups, func(g group) bool { return g.key == name.key })
 		if i < 0 {
 			i = len(groups)
-			groups = append(groups, group{label: label})
+			groups = append(groups, group{rowName: name})
 		}
 		if i == maxGroups {
 			panic(fmt.Sprintf("measure: the rows have over %d different values of %s, "+

@@ -5,6 +5,8 @@ import (
 	"math"
 	"reflect"
 	"slices"
+	"strings"
+	"time"
 
 	"logbook/engine/internal/figure"
 )
@@ -18,7 +20,8 @@ import (
 //	measure.ShowDistribution(reports, "LongestGap", "Acks")
 //
 // The axis is logarithmic if the largest value is over 100 times the smallest. A NaN is left out,
-// and counted in the title.
+// and counted in the title. A line with infinite values, such as the gaps of outages that never
+// ended, stays below 100%, and its name gives their share.
 func ShowDistribution[T any](rows []T, fields ...string) {
 	showChart(newDistribution(newDataset(rows), fields))
 }
@@ -41,22 +44,55 @@ func newDistribution(d dataset, fields []string) Chart {
 
 	chart := Chart{Title: composeTitle("Distribution of "+c.name, by), X: x.title, Y: "at most this value (%)"}
 	var drawn []float64
+	omitted := 0
 	rest := x.values
 	for i, g := range groups {
-		set := slices.DeleteFunc(rest[:sizes[i]], func(v float64) bool { return !figure.CanDraw(v) })
-		rest, drawn = rest[sizes[i]:], append(drawn, set...)
-		chart.Lines = append(chart.Lines, Line{Name: g.label, Points: accumulate(set), Steps: true})
+		set := slices.DeleteFunc(rest[:sizes[i]], func(v float64) bool {
+			return !figure.CanDraw(v) && !math.IsInf(v, 1)
+		})
+		rest, omitted = rest[sizes[i]:], omitted+sizes[i]-len(set)
+
+		size := len(set)
+		set = slices.DeleteFunc(set, func(v float64) bool { return math.IsInf(v, 1) })
+		drawn = append(drawn, set...)
+		chart.Lines = append(chart.Lines, Line{
+			Name: c.nameSet(g.label, size-len(set), size), Points: accumulate(set, size), Steps: true,
+		})
 	}
 
-	if n := len(all) - len(drawn); n > 0 {
-		chart.Title += fmt.Sprintf(", without %s (NaN or infinite)", figure.Count(int64(n), "value"))
+	if omitted > 0 {
+		chart.Title += fmt.Sprintf(", without %s (NaN or infinite)", figure.Count(int64(omitted), "value"))
 	}
-	if len(drawn) == 0 {
+	if len(all) == omitted {
 		chart.Lines = nil
-	} else {
+	}
+	if len(drawn) > 0 {
 		chart.LogX = slices.Max(drawn) > 100*slices.Min(drawn)
+		extendOpenLines(chart.Lines, slices.Max(drawn))
 	}
 	return chart
+}
+
+// nameSet adds to a line's label how many of its values are infinite.
+func (c column) nameSet(label string, infinite, size int) string {
+	if infinite == 0 {
+		return label
+	}
+
+	state := "infinite"
+	if c.isDuration() {
+		state = "never ended"
+	}
+	return strings.TrimSpace(fmt.Sprintf("%s (%d of %d %s)", label, infinite, size, state))
+}
+
+// extendOpenLines continues the lines that never reach 100% to the largest value.
+func extendOpenLines(lines []Line, largest float64) {
+	for i, l := range lines {
+		if n := len(l.Points); n > 0 && l.Points[n-1].Y < 100 && l.Points[n-1].X < largest {
+			lines[i].Points = append(l.Points, Point{largest, l.Points[n-1].Y})
+		}
+	}
 }
 
 // chooseSet returns the column to draw, with the type of its single values, and the names of the
@@ -96,18 +132,22 @@ func appendNumbers(numbers []float64, v reflect.Value) []float64 {
 		}
 		return numbers
 	}
+	if v.Type() == durationType && time.Duration(v.Int()) == figure.Forever {
+		return append(numbers, math.Inf(1))
+	}
 	return append(numbers, v.Convert(reflect.TypeFor[float64]()).Float())
 }
 
 // accumulate sorts values, and returns the steps of their cumulative distribution, from 0%.
-func accumulate(values []float64) (steps []Point) {
+// They are the smallest in a set of the given size.
+func accumulate(values []float64, size int) (steps []Point) {
 	slices.Sort(values)
 	for i, v := range values {
 		if i == 0 {
 			steps = append(steps, Point{v, 0})
 		}
 		if i == len(values)-1 || values[i+1] != v {
-			steps = append(steps, Point{v, 100 * float64(i+1) / float64(len(values))})
+			steps = append(steps, Point{v, 100 * float64(i+1) / float64(size)})
 		}
 	}
 	return steps

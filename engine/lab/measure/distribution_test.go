@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+
+	"logbook/engine/lab/stage"
 )
 
 func TestDistribution(t *testing.T) {
@@ -29,6 +31,34 @@ func TestDistribution(t *testing.T) {
 
 	assert.Contains(t, panicText(func() { ShowDistribution(outcomes) }), "needs the name of the field")
 	assert.Contains(t, panicText(func() { ShowDistribution(outcomes, "Acks") }), "use durations or numbers")
+}
+
+func TestOutageWithoutAnEndIsNotDrawnAsOneThatEnded(t *testing.T) {
+	reports := []stage.Report{
+		{Acks: stage.AcksAll, LongestGap: 3 * time.Second},
+		{Acks: stage.AcksAll, LongestGap: 2 * time.Second, NeverResumed: true},
+		{Acks: stage.AcksLeader, LongestGap: 5 * time.Second},
+	}
+	const lines = "\nacks=all (1 of 2 never ended) (steps): 0 at 3, 50 at 3, 50 at 5,\n" +
+		"acks=1 (steps): 0 at 5, 100 at 5"
+	assert.Contains(t, newDistribution(newDataset(reports), []string{"LongestGap", "Acks"}).Text(), lines)
+
+	sums := newDataset([]stage.Summary{stage.Summarize(reports[:2]), stage.Summarize(reports[2:])})
+	assert.Contains(t, newDistribution(sums, []string{"LongestGaps", "Acks"}).Text(), lines)
+	assert.Contains(t, newTable(sums, []string{"LongestGaps"}).Text(), "median forever, max forever")
+
+	assert.Equal(t, []float64{3, math.Inf(1), 5}, newBars(newDataset(reports), "LongestGap", nil).Values)
+
+	none := newDistribution(newDataset(reports[1:2]), []string{"LongestGap"})
+	assert.Contains(t, none.SVG(), "(1 of 1 never ended)")
+}
+
+func TestTextOfALargeDistributionIsShort(t *testing.T) {
+	var values []float64
+	for i := range 900 {
+		values = append(values, math.Sqrt(float64(i)))
+	}
+	assert.Less(t, len(newDistribution(newDataset(values), nil).Text()), 1000)
 }
 
 func ExampleShowDistribution() {

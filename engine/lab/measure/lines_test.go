@@ -48,7 +48,7 @@ func TestLongLineKeepsItsPeakAndItsGap(t *testing.T) {
 	samples[33_333].Lag, samples[66_666].Lag = 1000, math.NaN()
 
 	c := newLines(newDataset(samples), "At", "Lag", nil)
-	assert.Regexp(t, `\n: 0 to 1000 at 0 to 99.999 \(100,000 points, checksum \w{8}\)$`, c.Text())
+	assert.Regexp(t, `\n: 0 to 1000 at 0 to 99.999 \(100,000 points, checksum \w{8}\), such as 0 at 0, 3 at 9.999, .*, 4 at 99.999$`, c.Text())
 	assert.Less(t, len(c.SVG()), 200_000)
 
 	drawn := thin(c.Lines[0].Points)
@@ -57,6 +57,40 @@ func TestLongLineKeepsItsPeakAndItsGap(t *testing.T) {
 
 	samples[5].Lag--
 	assert.NotEqual(t, c.Text(), newLines(newDataset(samples), "At", "Lag", nil).Text())
+}
+
+func TestRowsThatDifferFormDifferentGroups(t *testing.T) {
+	type row struct {
+		Timeout time.Duration
+		Share   float64
+		A, B    string
+	}
+	labels := func(rows []row, by ...string) (labels []string) {
+		for _, g := range newDataset(rows).groupBy(by) {
+			labels = append(labels, g.label)
+		}
+		return labels
+	}
+
+	timeouts := []row{{Timeout: 10e9}, {Timeout: 10.001e9}, {Timeout: 10e9}, {Timeout: 1_234_567}}
+	assert.Equal(t, []string{"Timeout=10s", "Timeout=10.001s", "Timeout=1.235ms"}, labels(timeouts, "Timeout"))
+	assert.Equal(t, []string{"Timeout=10s", "Timeout=10.001s", "Timeout=10s", "Timeout=1.235ms"},
+		newBars(newDataset(timeouts), "Share", []string{"Timeout"}).Labels)
+
+	assert.Equal(t, []string{"Share=0.5", "Share=0.5000001", "Share=NaN"},
+		labels([]row{{Share: 0.5}, {Share: 0.5000001}, {Share: math.NaN()}, {Share: math.NaN()}}, "Share"))
+	assert.Len(t, labels([]row{{A: "x, y", B: "z"}, {A: "x", B: "y, z"}}, "A", "B"), 2)
+}
+
+func TestSmallChangesOfLargeValuesFillTheAxis(t *testing.T) {
+	axis := func(low, high float64) [2]float64 {
+		p := newPlot(Chart{Lines: []Line{{Points: []Point{{0, low}, {1, high}}}}})
+		return [2]float64{p.Y.Min, p.Y.Max}
+	}
+	assert.Equal(t, [2]float64{1_000_000, 1_000_050}, axis(1_000_000, 1_000_050))
+	assert.Equal(t, [2]float64{-1005, -1000}, axis(-1005, -1000))
+	assert.Equal(t, [2]float64{0, 100}, axis(60, 100))
+	assert.Equal(t, [2]float64{0, 100}, axis(100, 100))
 }
 
 func TestChartOfExtremeValues(t *testing.T) {

@@ -6,13 +6,16 @@ import (
 	"time"
 )
 
-// Times holds latencies in ascending order.
+// Times holds latencies. [Loop] and [Schedule] return them in ascending order.
 type Times []time.Duration
 
 // At returns a quantile: At(0.5) is the median.
 func (t Times) At(part float64) time.Duration {
 	if len(t) == 0 {
 		return 0
+	}
+	if !slices.IsSorted(t) {
+		t = slices.Sorted(slices.Values(t))
 	}
 	return t[min(len(t)-1, int(part*float64(len(t))))]
 }

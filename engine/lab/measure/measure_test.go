@@ -65,6 +65,12 @@ func TestScheduleIncludesQueueingDelay(t *testing.T) {
 	})
 }
 
+func TestQuantileOfUnsortedTimes(t *testing.T) {
+	times := measure.Times{3, 9, 1}
+	assert.Equal(t, measure.Times{1, 3, 9}, measure.Times{times.At(0), times.At(0.5), times.At(0.99)})
+	assert.Equal(t, measure.Times{3, 9, 1}, times)
+}
+
 func TestChart(t *testing.T) {
 	c := measure.Chart{Title: "a <title>", X: "writers", Y: "appends", LogX: true, LogY: true, Lines: []measure.Line{
 		{Name: "one", Points: []measure.Point{{1, 10}, {10, 12_000}}}, {Name: "two", Points: []measure.Point{{1, 10}, {10, 11_900}}}, {Name: "none"},
