@@ -21,7 +21,7 @@ import (
 
 // The write-up and the cells of the page "Experiments" pass as Go tests in a module of their own.
 func TestExperimentsAsGoTests(t *testing.T) {
-	testmode.SkipUnlessExhaustive(t, "it builds three notebooks, and runs 350 failovers")
+	testmode.SkipUnlessExhaustive(t, "it builds three notebooks, and runs 600 failovers")
 	testcache.DependOnCheckout()
 
 	root, err := filepath.Abs("../..")
