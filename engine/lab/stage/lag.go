@@ -1,8 +1,6 @@
 package stage
 
 import (
-	"fmt"
-
 	"logbook/engine/internal/broker/coordinator"
 	"logbook/engine/node"
 )
@@ -70,6 +68,9 @@ func (s *Stage) noteCommittedEnd(b *broker, p Partition) {
 
 // committedEnd returns the offset up to which consumers can read p, or could before an outage.
 func (s *Stage) committedEnd(p Partition) committedEnd {
+	if s.readable(p) {
+		delete(s.committed.ends, p) // the epochs of a topic that was created again start over
+	}
 	for _, b := range s.brokers {
 		s.noteCommittedEnd(b, p)
 	}
@@ -90,7 +91,7 @@ func (s *Stage) readCommits() {
 
 	for r, err := range s.Service(end.leader).LocalRecordsFrom(groupsPartition, c.readUpTo) {
 		if err != nil {
-			panic(fmt.Sprintf("stage: cannot read the groups' commits on broker %d: %v", end.leader, err))
+			return // the replica has moved or failed, and the next leader has the same commits
 		}
 		if r.Offset >= end.offset {
 			break
