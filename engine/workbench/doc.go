@@ -48,7 +48,8 @@
 //     since it could be a title or the header of one column.
 //   - A first row is an error if it has a number, a numeric date, or a value like those below it,
 //     such as 10:00, 01234, LH400 or a label that recurs. The error asks for Columns or HeaderLine.
-//   - Any other first row of plain words that is as wide as the table is the header.
+//   - Any other first row of plain words that is as wide as the table is the header. A note says so,
+//     unless numbers, dates or the like below it confirm that.
 //   - One or two rows of words between the header and the numbers are an error. They may be units,
 //     or the header below a title as wide as the table. The error gives the HeaderLine and Columns
 //     for each case, and the Types in case the row is a record. The flags apply to every input of a
@@ -60,7 +61,12 @@
 //
 //   - Blank rows, and empty columns without a name, are skipped.
 //   - A subtotal, a total row, and lines with too few fields at the end are errors until Footer is
-//     set. A total row is known by its sums, or by a label such as "Total" and empty fields.
+//     set. A total has the sum of the records above it, back to another total or to the start, and
+//     a label such as "Total" in any column, or else an empty first field and only numbers.
+//   - If a label's rows are mostly such sums, all of them are totals; if not, it is a category. A
+//     row with only "Total" and numbers that cannot be checked also counts, at the table's end.
+//   - A total above its parts, one with another label, and a subtotal of more than about 150,000
+//     fields are stored. A note names the first stored row that has only a label such as "Total".
 //
 // Types:
 //

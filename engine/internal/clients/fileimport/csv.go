@@ -25,11 +25,12 @@ type csvReader struct {
 	origin     string   // where the column names came from, for error messages
 	row        csvRow   // what readData returned last
 	held       []csvRow // rows that were read ahead, because they could have been a footer
+	records    int64
 	totals     totals
 	scratch    []byte
 	merged     bool // a row looked like several rows joined by stray quotes
 	misquoted  bool // a row with a quote after a backslash did not end as a row normally does
-	noted      struct{ header, comma, literal, spans, total bool }
+	noted      struct{ header, comma, literal, spans, total, label bool }
 }
 
 // csvRow is a row of cells, or the error that ends the input.
@@ -47,7 +48,8 @@ func newCSVReader(in *bufio.Reader, opt *Options) (*csvReader, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &csvReader{opt: opt}
+	r := &csvReader{opt: opt, totals: totals{votes: map[label]int{}}}
+	maps.Copy(r.totals.votes, opt.survey.votes)
 	if r.layout, err = detectLayout(sample, opt); err != nil {
 		whole := sample[:bytes.LastIndexByte(sample, '\n')+1] // it may end inside a character
 		return nil, cmp.Or(NewTextChecker(opt).checkLines(whole, 1), err)
@@ -170,7 +172,7 @@ func (r *csvReader) readRecord() csvRow {
 	if len(r.columns) == 1 && r.opt.mayContradictSample(row.line) {
 		row.err = r.confirmOneColumn(row)
 	}
-	if row.err == nil && r.totals.rows <= maxUnitRows && 0 < r.opt.shortSample && r.opt.shortSample < int(row.line) {
+	if row.err == nil && r.records <= maxUnitRows && 0 < r.opt.shortSample && r.opt.shortSample < int(row.line) {
 		r.layout.table = append(r.layout.table, sampleRow{cells: slices.Clone(cells), line: int(row.line)})
 		row.err = r.checkUnits()
 	}
@@ -198,7 +200,12 @@ func (r *csvReader) readData() ([]string, error) {
 	case r.row.ragged:
 		return nil, r.widthError(r.row, r.widthAdvice(r.row))
 	}
-	r.totals.add(r.row.cells, r.opt)
+	if r.row.total != noTotal && !r.noted.label {
+		r.noted.label = true
+		r.opt.notef("line %d is stored, because it is not the sum of the rows above it; remove it and "+
+			"any like it if they are totals: %.60q", r.row.line, strings.Join(r.row.cells, string(r.layout.delimiter)))
+	}
+	r.records++
 	return r.row.cells, nil
 }
 
@@ -215,7 +222,7 @@ func (r *csvReader) widthAdvice(row csvRow) string {
 	case len(r.columns) == 1 && r.opt.Delimiter == "":
 		return fmt.Sprintf("if the file has one column, %s; otherwise set %s or %s",
 			r.layout.oneColumnAdvice(r.opt), r.opt.name("HeaderLine"), r.opt.name("Columns"))
-	case r.totals.rows == 0 && len(row.cells) > len(r.columns):
+	case r.records == 0 && len(row.cells) > len(r.columns):
 		return r.namesAdvice(row) + ", or fix the row"
 	}
 	return fmt.Sprintf("fix the row, or set %s or %s; %s",

@@ -19,7 +19,7 @@ const maxFooterRows = 30
 
 func (r *csvReader) startsFooter(row csvRow) bool {
 	isShort := row.err == nil && len(row.cells) < len(r.columns) && !row.escapedQuote
-	return row.total != noTotal || (isShort && r.totals.rows > 0)
+	return row.total >= maybeTotal || (isShort && r.records > 0)
 }
 
 // readFooter reads on from a row that may start the footer. It leaves in r.held the records that
@@ -27,7 +27,7 @@ func (r *csvReader) startsFooter(row csvRow) bool {
 func (r *csvReader) readFooter(first csvRow) {
 	row := first
 	for row.err == nil && len(r.held) < maxFooterRows &&
-		(row.total != noTotal || row.ragged || countFilled(row.cells[1:]) == 0) {
+		(row.total >= maybeTotal || row.ragged || countFilled(row.cells[1:]) == 0) {
 		row.cells = slices.Clone(row.cells)
 		r.held = append(r.held, row)
 		row = r.readRecord()
@@ -56,7 +56,7 @@ func (r *csvReader) skip(row csvRow) error {
 	switch {
 	case r.opt.Footer == "skip":
 		if !r.noted.total {
-			r.opt.notef("total rows and the footer were skipped; the first is line %d: %.60q", row.line, text)
+			r.opt.notef("rows that look like totals or a footer are skipped; the first is line %d: %.60q", row.line, text)
 		}
 		r.noted.total = true
 		return nil
@@ -73,146 +73,212 @@ func (r *csvReader) skip(row csvRow) error {
 		row.line, text, advice)
 }
 
-// maxSummedCells limits the work of adding up columns. After more, the label alone decides.
-const maxSummedCells = 50_000
-
 // verdict says whether a row sums up records before it.
 type verdict uint8
 
 const (
 	noTotal     verdict = iota
+	onlyLabel           // a record that has the label of a total
 	maybeTotal          // if no record follows
 	surelyTotal         // wherever it is
 )
 
-// totals recognizes total rows.
+const (
+	maxHeldBytes = 4 << 20 // of the records that are kept to be added up
+	maxLabels    = 10_000
+	maxVotes     = 20 // settle a label for the rest of the input
+)
+
+// totals recognizes total rows: those with the sum of the records above them. A label is not
+// enough, since "Total" could be a company, a film or one of several categories.
 type totals struct {
-	rows, recent  int64     // records in all, and since the last total row
-	sums, earlier []float64 // by column, of all records and of those that are not recent; NaN if unknown
-	label         string    // of the last row that had one, and was not surely a total
-	subtotal      string    // the label of the first row that was
-	above         []string  // the last record
-	last          verdict
+	above       []summand
+	read, spent int           // the bytes of all records, and the cells that were added up
+	votes       map[label]int // 2 for each sum, 1 for each copy of one record, -2 for neither
+	last        verdict
 }
 
-func (t *totals) add(cells []string, opt *Options) {
-	if t.rows == 0 {
-		t.sums, t.earlier = make([]float64, len(cells)), make([]float64, len(cells))
-	}
-	t.rows++
-	t.recent++
-	t.above = append(t.above[:0], cells...)
-	if t.recent*int64(len(t.sums)) > maxSummedCells {
-		t.sums = nil
-	}
-	for i, cell := range cells[:min(len(cells), len(t.sums))] {
-		if !isEmpty(cell) {
-			t.sums[i] += parseNumber(cell, opt)
-		}
-	}
+type summand struct {
+	cells   []string
+	end     int  // totals.read after this record
+	isFirst bool // of the table, or after a total
 }
 
-// parseNumber returns the value of a cell, or NaN.
-func parseNumber(cell string, opt *Options) float64 {
-	_, text := classify(cell, opt.Numbers == "comma")
-	f, _ := strconv.ParseFloat(cmp.Or(text, "NaN"), 64) // classify has checked the syntax
-	return f
+// label is a cell that starts or ends with one of totalWords. The zero value stands for none.
+type label struct {
+	column int
+	text   string
+	isBare bool // it has no other word, apart from "Grand"
 }
 
-// judge gives its verdict on the next row, which is not blank. A label such as "Total" is not
-// enough, since it could be a company, a film or one of several categories.
+// judge gives its verdict on the next row, which is not blank.
 func (t *totals) judge(cells []string, opt *Options) verdict {
-	start := slices.IndexFunc(cells, func(cell string) bool { return strings.TrimSpace(cell) != "" })
-	at := start
-	for at < len(cells)-1 && (cells[at] == "" || isDigit(cells[at][0])) { // such as a year
-		at++
-	}
-
-	label, previous := cells[at], t.last
-	labelled, isBare := readTotalLabel(label)
+	l, previous := findLabel(cells), t.last
 	t.last = noTotal
 	switch {
-	case t.rows == 0 || len(cells) == 1:
-	case previous != noTotal && averageLabel.MatchString(label):
+	case len(cells) == 1:
+	case previous >= maybeTotal && slices.ContainsFunc(cells, averageLabel.MatchString):
 		t.last = previous
-	case labelled && label != t.label:
-		e := t.compare(cells, at+1, opt)
-		isPlain := isBare && at == start && e.words == 0
-		// Spreadsheets name a subtotal after its group. Its sums may be rounded, or have a currency.
-		namesGroup := e.words == 0 && e.empty > 0 && at < len(t.above) && extendsByAWord(label, t.above[at])
-		switch {
-		case namesGroup, e.equal > 0 && (e.words == 0 || (t.recent > 1 && (isBare || e.equal >= e.unequal))),
-			label == t.subtotal, previous == surelyTotal && e.words == 0,
-			isPlain && e.empty > 0 && e.unequal == 0:
-			t.last, t.subtotal = surelyTotal, cmp.Or(t.subtotal, label)
-		case isPlain && start+e.empty+e.unknown > 0, e.equal > 0 && t.recent > 1:
-			t.last, t.label = maybeTotal, label
-		default:
-			t.label = label
-		}
-	case !labelled && start > 0 && t.sums != nil && t.rows > 2 && t.recent != 1:
-		if e := t.compare(cells, start, opt); e.equal > 0 && e.equal+e.empty == len(cells)-start {
-			t.last = surelyTotal
-		}
+	case l.text != "" || (countFilled(cells[:1]) == 0 && len(t.above) > 2 && previous != surelyTotal):
+		t.last = t.weigh(cells, l, opt)
+	}
+	if t.last == surelyTotal {
+		return t.last
 	}
 
-	if t.last == surelyTotal {
-		t.recent = 0
-		copy(t.earlier, t.sums)
+	isFirst := t.read == 0 || previous != noTotal
+	for _, cell := range cells {
+		t.read += 16 + len(cell)
+	}
+	t.above = append(t.above, summand{slices.Clone(cells), t.read, isFirst})
+	for t.read-t.above[0].end > maxHeldBytes {
+		t.above = t.above[1:]
 	}
 	return t.last
 }
 
-// totalEvidence counts the cells of a row.
-type totalEvidence struct {
-	empty, words   int
-	equal, unequal int // numbers that are the sum of all or of the recent records, and others
-	unknown        int // numbers that cannot be compared with it
-}
-
-func (t *totals) compare(cells []string, from int, opt *Options) (e totalEvidence) {
-	for i := from; i < len(cells); i++ {
-		number := parseNumber(cells[i], opt)
-		isNear := func(sum float64) bool { return math.Abs(number-sum) < 0.002*math.Abs(sum) }
-		switch {
-		case isEmpty(cells[i]):
-			e.empty++
-		case !isFormattedNumber(cells[i]):
-			e.words++
-		case i >= len(t.sums) || math.IsNaN(number+t.sums[i]):
-			e.unknown++
-		case isNear(t.sums[i]) || isNear(t.sums[i]-t.earlier[i]):
-			e.equal++
-		default:
-			e.unequal++
+// weigh judges a row by its sums, and by those of the other rows with its label.
+func (t *totals) weigh(cells []string, l label, opt *Options) verdict {
+	var figures, words []int
+	for i, cell := range cells {
+		if isFormattedNumber(cell) {
+			figures = append(figures, i)
+		} else if !isEmpty(cell) && findLabel(cells[i:i+1]).text == "" {
+			words = append(words, i)
 		}
 	}
-	return e
-}
 
-func extendsByAWord(label, name string) bool {
-	_, rest, _ := strings.Cut(label, " ")
-	front, _, _ := strings.CutLast(label, " ")
-	return name != "" && (rest == name || front == name && rest != "")
-}
-
-var averageLabel = regexp.MustCompile(`^(?i: *(average|mean)[ :]*)$`)
-
-var totalWords = strings.Fields("total totals subtotal sub-total sum totale totaal totalt summe " +
-	"zwischensumme gesamt gesamtsumme gesamtergebnis insgesamt sous-total suma summa razem celkem " +
-	"итого всего 合计 合計 总计 総計 小计 小計 합계")
-
-// readTotalLabel reports whether a cell starts or ends with one of totalWords, and whether that is
-// all, apart from "Grand".
-func readTotalLabel(cell string) (labelled, isBare bool) {
-	s := strings.TrimSuffix(strings.TrimSpace(cell), ":")
-	first, rest, _ := strings.Cut(s, " ")
-	last := s[strings.LastIndexByte(s, ' ')+1:]
-	for _, total := range totalWords {
-		if (len(first) == len(total) && strings.EqualFold(first, total)) ||
-			(len(last) == len(total) && strings.EqualFold(last, total)) {
-			return true, rest == "" || (rest == last && strings.EqualFold(first, "grand"))
+	// A new name, such as Total Recall, is in doubt if those before it in its column were no totals.
+	others := label{column: l.column, isBare: l.isBare}
+	votes, parts := t.votes[l], 0
+	if words != nil {
+		votes = cmp.Or(votes, min(t.votes[others], 0))
+	}
+	isPlain, isLong := words == nil && votes >= 0, t.read > maxHeldBytes
+	isSparse := isPlain && slices.ContainsFunc(cells, isEmpty)
+	isUnchecked := l.isBare && isSparse && (figures == nil || isLong)
+	switch {
+	case l.text == "" && words == nil && t.countParts(cells, figures, nil, len(figures), opt) > 1:
+		return surelyTotal
+	case l.text == "":
+		return noTotal
+	case -maxVotes < votes && votes < maxVotes:
+		needed := (len(figures) + 1) / 2
+		if l.isBare || isPlain {
+			needed = 1
+		}
+		// The parts share the row's words, such as its region, but the last ones may be like "all".
+		for n := len(words); n >= 0 && parts < 2; n-- {
+			parts = max(parts, t.countParts(cells, figures, words[:n], needed, opt))
+		}
+		if vote := cmp.Or(min(parts, 2), -2); len(t.votes) < maxLabels && !isUnchecked {
+			l.text = strings.Clone(l.text)
+			t.votes[l], t.votes[others] = votes+vote, t.votes[others]+vote
 		}
 	}
-	return false, false
+
+	switch {
+	case parts > 1 && votes >= -2, parts == 1 && (votes > 0 || isPlain), votes > 2, isUnchecked:
+		return surelyTotal
+	case l.isBare && isPlain && (isSparse || isLong):
+		return maybeTotal
+	case l.isBare || isSparse || parts > 0 || votes < 0:
+		return onlyLabel
+	}
+	return noTotal
+}
+
+// countParts returns how many records add up to at least the needed number of a row's figures,
+// or 0. They have the row's words, and reach back to the start of the table or to another total.
+func (t *totals) countParts(cells []string, figures, words []int, needed int, opt *Options) int {
+	sums, n := make([]float64, len(cells)), 0
+	for _, s := range slices.Backward(t.above) {
+		if figures == nil || t.spent > (t.read+maxHeldBytes)/4 { // the work stays linear in the input
+			break
+		}
+		t.spent++
+		if !slices.ContainsFunc(words, func(i int) bool { return s.cells[i] != cells[i] }) {
+			n, t.spent = n+1, t.spent+len(figures)
+			for _, i := range figures {
+				part, _ := parseFigure(s.cells[i], opt)
+				sums[i] += part
+			}
+		}
+		if !s.isFirst {
+			continue
+		}
+		if n == 0 && findLabel(s.cells).text == "" {
+			break // the last group has no part
+		}
+
+		equal, others := 0, 0
+		for _, i := range figures {
+			figure, unit := parseFigure(cells[i], opt)
+			rounding := min(unit*float64(n/2), 0.02*math.Abs(figure))
+			if math.Abs(figure-sums[i]) < max(rounding*1.01, 0.002*math.Abs(figure)) {
+				equal++
+			} else if figure != sums[i] {
+				others++
+			}
+		}
+		if n > 1 && equal > 0 && len(figures)-others >= needed {
+			return n
+		}
+		if n > 0 && others == 0 { // a copy of one record, or a sum of zeros
+			return 1
+		}
+	}
+	return 0
+}
+
+// parseFigure returns the value of a cell such as $1,200.50 or (7), or else 0, and the value of its
+// last digit.
+func parseFigure(cell string, opt *Options) (value, unit float64) {
+	s := strings.TrimFunc(cell, isSign)
+	whole, fraction, _ := strings.CutLast(s, ".")
+	if opt.Numbers == "comma" || strings.Contains(fraction, ",") || decimalComma.MatchString(s) {
+		whole, fraction, _ = strings.CutLast(s, ",")
+	}
+	value, _ = strconv.ParseFloat("0"+separators.Replace(whole)+"."+fraction, 64)
+	if strings.ContainsAny(cell, "-−(") {
+		value = -value
+	}
+	return value, math.Pow10(-len(fraction))
+}
+
+var (
+	decimalComma = regexp.MustCompile(`,\d\d?$`)
+	separators   = strings.NewReplacer(",", "", ".", "", "'", "", "’", "", " ", "", "\u00a0", "", "\u202f", "")
+	averageLabel = regexp.MustCompile(`^(?i: *(average|mean)[ :]*)$`)
+)
+
+// totalWords is indexed by toLower of the first byte, because every cell is looked up.
+var totalWords = func() (index [256][]string) {
+	for word := range strings.FieldsSeq("total totals subtotal sub-total sum totale totaal totalt " +
+		"summe zwischensumme gesamt gesamtsumme gesamtergebnis insgesamt sous-total suma summa " +
+		"razem celkem итого всего 合计 合計 总计 総計 小计 小計 합계") {
+		index[toLower(word[0])] = append(index[toLower(word[0])], word)
+	}
+	return index
+}()
+
+func isTotalWord(s string) bool {
+	isSame := func(word string) bool { return len(s) == len(word) && strings.EqualFold(s, word) }
+	return slices.ContainsFunc(totalWords[toLower(s[0])], isSame)
+}
+
+// findLabel returns the first bare label of a row, or else the last of the others.
+func findLabel(cells []string) (l label) {
+	for i, cell := range cells {
+		if l.isBare || cell == "" || isDigit(cell[0]) && isDigit(cell[len(cell)-1]) {
+			continue
+		}
+		s := strings.TrimFunc(cell, isSign)
+		first, rest, _ := strings.Cut(s, " ")
+		last := s[strings.LastIndexByte(s, ' ')+1:]
+		if s != "" && (isTotalWord(first) || rest != "" && isTotalWord(last)) {
+			l = label{i, s, rest == "" || (rest == last && strings.EqualFold(first, "grand"))}
+		}
+	}
+	return l
 }

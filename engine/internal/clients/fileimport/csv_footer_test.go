@@ -2,11 +2,14 @@ package fileimport
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"logbook/engine/internal/testkit/testmode"
 )
 
 func TestFooter(t *testing.T) {
@@ -29,7 +32,7 @@ func TestFooter(t *testing.T) {
 		"no name":      {text: table + ",,7\n", last: `{"name":null,"city":null,"n":7}`},
 		"no footer":    {text: table, opt: skip, last: last},
 		"short row":    {text: table + "di\n" + "ed,Ulm,1\n", opt: skip, err: "line 5: wrong number of fields"},
-		"long table":   {text: "a,n\n" + strings.Repeat("x,1\n", maxSummedCells) + "Total,7\n", err: total},
+		"long table":   {text: "a,n\n" + strings.Repeat("x,1\n", maxHeldBytes/32) + "Total,7\n", err: total},
 	}
 	for _, footer := range []string{
 		"Total,,20", "TOTAL:,,", "Grand Total,-,20", ",Total,20", ",,20", "Summe,,20", "Итого,,20",
@@ -98,5 +101,109 @@ func TestSubtotals(t *testing.T) {
 		got, _, err := readFile(t, north+record+"\n"+south, Options{Footer: "skip"})
 		require.NoError(t, err, record)
 		assert.Len(t, got, 5, record)
+	}
+}
+
+// randomReport returns a table, and the same table with totals. The first group may have one record.
+func randomReport(random *rand.Rand) (plain, report string) {
+	order := random.Perm(5)
+	format := []string{"%d", "%d.00", `"$%d,000.00"`, "(%d)"}[random.IntN(4)]
+	line := func(cells ...any) string {
+		var texts []string
+		for _, i := range order {
+			texts = append(texts, fmt.Sprint(cells[i]))
+		}
+		return strings.Join(texts, ",") + "\n"
+	}
+	amount := func(n int) string { return fmt.Sprintf(format, n) }
+	label := []string{"Total", "TOTAL:", "Subtotal", "All towns total"}[random.IntN(4)]
+	items := []string{"tea", "jam"}[:1+random.IntN(2)]
+	perItem := random.IntN(2) == 0
+
+	plain = line("region", "town", "item", "amount", "year")
+	report = plain
+	all := 0
+	for group, region := range []string{"North", "South", "East", "West"} {
+		sums := map[string]int{}
+		for town := range min(group, 1) + 1 + random.IntN(3) {
+			for _, item := range items {
+				n := 1 + random.IntN(90)
+				sums[item] += n
+				row := line(region, "Town "+string(rune('A'+town)), item, amount(n), 2024)
+				plain, report, all = plain+row, report+row, all+n
+			}
+		}
+		for _, item := range items {
+			if perItem {
+				report += line(region, label, item, amount(sums[item]), 2024)
+			}
+		}
+		if !perItem {
+			report += line(region, label, "", amount(sums["tea"]+sums["jam"]), 2024)
+		}
+	}
+	if random.IntN(2) == 0 {
+		report += line("Grand Total", "", "", amount(all), "")
+	}
+	return plain, report
+}
+
+func TestSkippingTotalsLeavesTheRecords(t *testing.T) {
+	for seed := range uint64(300) {
+		plain, report := randomReport(rand.New(rand.NewPCG(seed, 0)))
+		want, _, err := readFile(t, plain, Options{})
+		require.NoError(t, err, plain)
+
+		_, _, err = readFile(t, report, Options{})
+		require.ErrorContains(t, err, "looks like a total row", report)
+		got, _, err := readFile(t, report, Options{Footer: "skip"})
+		require.NoError(t, err, report)
+		require.Equal(t, values(want), values(got), report)
+
+		got, err = readAll(report, Options{Footer: "skip"})
+		require.NoError(t, err, report)
+		require.Equal(t, values(want), values(got), report)
+	}
+}
+
+func TestCategoryNamedTotalIsKept(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 0))
+	text := "town,brand,price,pumps\n"
+	for i := range 2000 {
+		brand := []string{"Shell", "Esso", "Total", fmt.Sprint("Total Access ", i)}[random.IntN(4)]
+		text += fmt.Sprintf("Town %d,%s,1.%d,%d\n", i/5, brand, 70+random.IntN(30), 2+random.IntN(6))
+	}
+
+	for _, footer := range []string{"", "skip"} {
+		got, _, err := readFile(t, text, Options{Footer: footer})
+		require.NoError(t, err)
+		assert.Len(t, got, 2000)
+	}
+}
+
+func TestTotalsInALongTable(t *testing.T) {
+	testmode.SkipUnlessExhaustive(t, "the table must be longer than maxHeldBytes")
+	var plain, report, brands strings.Builder
+	for i := range 3000 {
+		rows := strings.Repeat(fmt.Sprintf("R%d,%s,7\n", i, strings.Repeat("x", 200)), 10)
+		plain.WriteString(rows)
+		fmt.Fprintf(&report, "%sR%d Total,all,70\n", rows, i)
+		fmt.Fprintf(&brands, "R%d,Total,%d\n", i/3, 1+i*i%7)
+	}
+
+	for text, want := range map[string]int{report.String(): 30_000, plain.String() + brands.String(): 33_000} {
+		got, _, err := readFile(t, "region,brand,n\n"+text, Options{Footer: "skip", HeaderLine: 1})
+		require.NoError(t, err)
+		assert.Equal(t, want, len(got))
+	}
+}
+
+func TestUndetectedTotalGetsANote(t *testing.T) {
+	const text = "region,town,n\nNorth,Total,35\nNorth,Alder,10\nNorth,Birch,25\n"
+	for footer, want := range map[string]bool{"": true, "skip": true, "keep": false} {
+		got, notes, err := readFile(t, text, Options{Footer: footer})
+		require.NoError(t, err)
+		assert.Len(t, got, 3)
+		assert.Equal(t, want, strings.Contains(notes, "line 2 is stored"), notes)
 	}
 }

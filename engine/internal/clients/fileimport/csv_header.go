@@ -69,8 +69,8 @@ func (l *csvLayout) checkPreamble(opt *Options) error {
 		return nil
 	}
 	return fmt.Errorf("line %d: cannot tell whether this is the header or a title above it; "+
-		"use %s if it is the header, or %s if it is a title", l.table[0].line,
-		opt.spell("HeaderLine", l.table[0].line), opt.spell("HeaderLine", rows[i].line))
+		"use %s if it is a title, or %s if it is the header", l.table[0].line,
+		opt.spell("HeaderLine", rows[i].line), opt.spell("HeaderLine", l.table[0].line))
 }
 
 // checkHeader returns an error if the row that was taken for the header looks like a record.
@@ -80,6 +80,11 @@ func (r *csvReader) checkHeader() error {
 		at = findValue(r.layout.table)
 	}
 	if at < 0 || at >= len(r.header) {
+		if l := r.layout; !l.skipped && !l.doubtful && len(l.table) > 1 && !namesValues(l.table) {
+			r.opt.notef("line %d is taken for the header: %.60q; if it is a record, set %s, and if it is "+
+				"a title, %s", r.headerLine, strings.Join(r.header, string(l.delimiter)),
+				r.opt.name("Columns"), r.opt.name("HeaderLine"))
+		}
 		return nil
 	}
 

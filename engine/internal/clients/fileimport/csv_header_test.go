@@ -111,3 +111,22 @@ func TestWideTables(t *testing.T) {
 	_, _, err = readFile(t, table(maxColumns+1, 0), Options{Format: CSV})
 	assert.ErrorContains(t, err, "line 1 has more than 100000 columns")
 }
+
+func TestGuessedHeaderGetsANote(t *testing.T) {
+	for text, want := range map[string]string{
+		"al,Ulm\nbo,Au\n":             `line 1 is taken for the header: "al,Ulm"`,
+		"\nStaff;May\nname;city\na;b": `line 2 is taken for the header: "Staff;May"`,
+		"al\nbo\n":                    `line 1 is taken for the header: "al"`,
+		"Our staff\na,b\nx,y\n":       "line 2 is the header",
+		"name,n\nal,5\n":              "",
+		"name,city\n":                 "",
+	} {
+		_, notes, err := readFile(t, text, Options{Format: CSV})
+		assert.NoError(t, err, text)
+		assert.Contains(t, notes, want, text)
+		assert.Equal(t, min(len(want), 1), strings.Count(notes, "\n"), notes)
+	}
+
+	_, notes, _ := readFile(t, "al,Ulm\nbo,Au\n", Options{Format: CSV, HeaderLine: 1})
+	assert.Empty(t, notes)
+}

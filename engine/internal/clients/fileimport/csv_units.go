@@ -20,11 +20,16 @@ func (r *csvReader) checkUnits() error {
 	if n < 1 || n > maxUnitRows || (n == len(rows)-1 && countFigures(rows[n]) == 1) {
 		return nil
 	}
+	width := max(len(r.header), len(r.columns))
+	if countFilled(rows[0].cells[min(width, len(rows[0].cells)):]) > 0 {
+		return nil // widthAdvice has the cure
+	}
 	if at := findValue(rows[n-1:]); at >= 0 && !isFigure(rows[n-1].cells[at]) {
 		return nil // it has a code or an address, as the records do
 	}
 
 	asText := map[string]string{}
+	var figures []int // the columns that have them
 	for i, c := range r.columns {
 		below := countInColumn(rows[n:], i)
 		isWord := func(row sampleRow) bool {
@@ -34,12 +39,25 @@ func (r *csvReader) checkUnits() error {
 		if isWord(rows[n-1]) && below[rows[n-1].cell(i)] > 0 {
 			return nil // it shares a value with the records
 		}
-		if (!c.forced || c.kind != textType) && slices.ContainsFunc(rows[:n], isWord) && mostly(rows[n:], i, isFigure) {
+		if !mostly(rows[n:], i, isFigure) {
+			continue
+		}
+		figures = append(figures, i)
+		if c.name != "" && (!c.forced || c.kind != textType) && slices.ContainsFunc(rows[:n], isWord) {
 			asText[c.name] = textType
 		}
 	}
 	if len(asText) == 0 {
 		return nil
+	}
+
+	// A further row of words may have a figure in a column of text, as in [0],flow,head.
+	for n < len(rows)-1 && !slices.ContainsFunc(figures, func(i int) bool { return isFigure(rows[n].cell(i)) }) &&
+		slices.ContainsFunc(figures, func(i int) bool { return !isEmpty(rows[n].cell(i)) }) {
+		n++
+	}
+	for width > 0 && !slices.ContainsFunc(rows, func(row sampleRow) bool { return row.cell(width-1) != "" }) {
+		width--
 	}
 
 	use := "use"
@@ -49,7 +67,7 @@ func (r *csvReader) checkUnits() error {
 	return fmt.Errorf("line %d: %.60q has words where the rows below have numbers; if it holds "+
 		"units, %s %s; if it is the header below a title, use %s; if it is a record, use %s",
 		rows[0].line, strings.Join(rows[0].cells, string(r.layout.delimiter)), use,
-		r.opt.spellColumns(int64(rows[n-1].line), fillNames(columnNames(r.columns), 0)),
+		r.opt.spellColumns(int64(rows[n-1].line), fillNames(columnNames(r.columns), width)),
 		r.opt.spell("HeaderLine", rows[0].line), r.opt.spell("Types", asText))
 }
 

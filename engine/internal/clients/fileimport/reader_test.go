@@ -80,7 +80,7 @@ func TestValues(t *testing.T) {
 	}{
 		{"", Options{}, "", ""},
 		{"a,b\n", Options{}, "", ""},
-		{"a\nx\ny;z\n", Options{}, `{"a":"x"}{"a":"y;z"}`, ""},
+		{"a\nx\ny;z\n", Options{}, `{"a":"x"}{"a":"y;z"}`, "taken for the header"},
 		{"Title\na,b\n1,2", Options{}, `{"a":1,"b":2}`, "line 2 is the header"},
 		{",a\n0,9007199254740993\n", Options{}, `{"_index":0,"a":9007199254740993}`, ""},
 		{"a;b\n1.234,5;1.2.3\n", Options{Numbers: "comma"}, `{"a":1234.5,"b":"1.2.3"}`, ""},

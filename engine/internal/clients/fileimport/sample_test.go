@@ -21,7 +21,7 @@ func TestSlowPipe(t *testing.T) {
 		"only header":  {"a,n\n", "x,1\n", "", one, ""},
 		"title":        {"Our sales\na;n\n", "x;1\n", "", one, "line 2 is the header"},
 		"comments":     {"# one\n# two\n", "a,n\nx,1\n", "", one, "line 3 is the header"},
-		"empty column": {"a,n\nx,\n", "y,2\n", `{"a":"x","n":null}`, two, ""},
+		"empty column": {"a,n\nx,\n", "y,2\n", `{"a":"x","n":null}`, two, "taken for the header"},
 		"text":         {"a,n\nx,1\n", "y,02134\n", one, "", `Types = map[string]string{"n":"text"}`},
 		"code":         {"a,n\nx,1\n", "y,32E01\n", one, "", `line 3: column "n"`},
 		"missing":      {"n\nNA\n", "1\n", `{"n":"NA"}`, `{"n":"1"}`, `column "n" is stored as text`},

@@ -13,12 +13,13 @@ import (
 // survey holds the decisions that need more than one row.
 type survey struct {
 	done        bool
-	guessed     bool     // the format was guessed from the content
-	columns     []column // of CSV, with their types and the evidence
-	hasOffsets  bool     // the timestamps end in offsets, and are not time slots
-	yearMayLead bool     // dates such as 21-Sep-25 vary as if the year came first
-	orders      []order  // the orders of day, month and year that fit every date; nil if no date needed one
-	backslashes bool     // quotes in CSV are escaped with a backslash
+	guessed     bool          // the format was guessed from the content
+	columns     []column      // of CSV, with their types and the evidence
+	hasOffsets  bool          // the timestamps end in offsets, and are not time slots
+	yearMayLead bool          // dates such as 21-Sep-25 vary as if the year came first
+	orders      []order       // the orders of day, month and year that fit every date; nil if no date needed one
+	backslashes bool          // quotes in CSV are escaped with a backslash
+	votes       map[label]int // of all total rows, which settle the first ones
 	notes       []string
 }
 
@@ -129,6 +130,10 @@ func (s *surveyor) surveyCSV() error {
 	if r != nil && r.layout.delimiter == '\t' && (r.merged || (errors.Is(err, errQuote) && !s.partial)) {
 		retry(&s.opt.NoQuotes, "quotes are stored as ordinary characters, because they do not pair up and every line is a whole row")
 	}
+	if err == nil && r.noted.label && r.noted.total {
+		s.opt.survey.votes = r.totals.votes
+		r, err = s.scanCSV()
+	}
 	if r == nil {
 		return err
 	}
@@ -140,7 +145,7 @@ func (s *surveyor) surveyCSV() error {
 		}
 		s.notef("the file is read as CSV with the one column %.40q; to store every line as it is, set %s to lines", r.columns[0].name, s.opt.name("Format"))
 	}
-	s.records = r.totals.rows
+	s.records = r.records
 	s.chooseTypes(r)
 	if err == nil && s.opt.Time != "" && s.opt.TimeFormat == "" {
 		return s.surveyDates()

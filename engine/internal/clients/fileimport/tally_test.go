@@ -27,12 +27,12 @@ func TestTextWithAFewNumbersGetsNoNote(t *testing.T) {
 		for _, delimiter := range []string{",", ";"} {
 			for _, neighbor := range []string{"x", "25-Sep-21", "7"} {
 				text := columnFile(cells, delimiter, neighbor)
-				records, notes, err := readFile(t, text, Options{})
+				records, notes, err := readFile(t, text, Options{HeaderLine: 1})
 				require.NoError(t, err, text)
 				assert.Empty(t, notes, text)
 				assert.NotRegexp(t, `"a":\d`, values(records))
 
-				piped, err := readAll(text, Options{Note: func(note string) { t.Error(note) }})
+				piped, err := readAll(text, Options{HeaderLine: 1, Note: func(note string) { t.Error(note) }})
 				require.NoError(t, err, text)
 				assert.Equal(t, records, piped)
 			}
