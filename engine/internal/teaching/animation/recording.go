@@ -87,6 +87,7 @@ type Stall struct {
 // Broker is one broker's state in an animation frame: its log, and its own view of the partition's leader and ISR.
 type Broker struct {
 	Down          string   `json:"down,omitempty"`   // how the broker was stopped; empty while it is running
+	Wiped         bool     `json:"wiped,omitempty"`  // its disk was wiped, and it has not run since
 	Faults        []string `json:"faults,omitempty"` // such as "isolated" and "slow"
 	Controller    bool     `json:"controller,omitempty"`
 	Replica       bool     `json:"replica"`

@@ -40,6 +40,7 @@ interface AppConsumer {
 }
 interface Broker {
   down?: string;
+  wiped?: boolean;
   faults?: string[];
   controller?: boolean;
   replica: boolean;

@@ -49,7 +49,7 @@ function drawCards(id, cards) {
 const plainWords = { isolated: "cut off", killed: "crashed", truncated: "deleted" };
 
 /** @param {Broker} b */
-const faultTags = (b) => [b.down, ...(b.faults ?? [])].flatMap((fault) => (fault ? tag("fault", plainWords[fault] ?? fault) : []));
+const faultTags = (b) => [b.wiped ? "disk wiped" : b.down, ...(b.faults ?? [])].flatMap((fault) => (fault ? tag("fault", plainWords[fault] ?? fault) : []));
 
 /** @param {Frame} frame @param {Broker} b @param {number} id */
 function roleTags(frame, b, id) {
@@ -59,7 +59,8 @@ function roleTags(frame, b, id) {
   if (b.role === "leader") return [frame.leader === id ? tag("leads", "leader") : tag("doubt", "stale leader")];
   if (b.role === "follower") return [isr && !isr.includes(id) ? tag("doubt", "out of sync") : tag("pending", "follower")];
   if (frame.stall?.error === "UNKNOWN_TOPIC_OR_PARTITION") return [tag("doubt", "no topic")];
-  return [tag("doubt", b.isr ? "no leader" : (b.problem ?? "starting"))];
+  const isStranded = frame.controller?.state === "no quorum" || b.faults?.includes("isolated");
+  return [tag("doubt", b.isr ? "no leader" : (b.problem ?? (isStranded ? "no controller" : "starting")))];
 }
 
 /** Returns what a broker believes about the partition, where the picture does not already show it. @param {Frame} frame @param {Broker} b @param {number} id */
@@ -112,7 +113,7 @@ const replicaCard = (frame, b, id) => ({
 
 /** Draws one line with the brokers that have no replica, and the controller's state. @param {Frame} frame */
 function drawQuorum({ brokers, controller }) {
-  update(byId("quorum"), [brokers.map((b) => b.replica || [b.down, b.faults]), controller], () => {
+  update(byId("quorum"), [brokers.map((b) => b.replica || [b.down, b.wiped, b.faults]), controller], () => {
     const voters = brokers.flatMap((b, i) => {
       if (b.replica) return [];
       const voter = element("span", `voter ${b.down ? "down" : ""}`, hooks.buildName(`Broker ${i + 1}`), ...faultTags(b));

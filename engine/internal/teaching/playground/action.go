@@ -245,10 +245,10 @@ func (s *Session) applyToBroker(a action) {
 	case "poweroff":
 		b.Down = poweredOff
 	case "wipe":
-		b.Down = wiped
+		b.Down, b.Wiped = wiped, true
 		s.markBlank(a.broker)
 	case "start":
-		b.Down, kind = "", "repair"
+		b.Down, b.Wiped, kind = "", false, "repair"
 	case "isolate":
 		b.Faults = append(without("isolated"), "isolated")
 	case "reconnect":

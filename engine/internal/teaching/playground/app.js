@@ -2,7 +2,7 @@
 
 const tour = scenarios[0];
 let scenario = tour;
-/** The step of the guide at which the reader took over. */
+/** The step of the guide at which the reader took over. The browser's history keeps it with the run. */
 let stepLeft = 0;
 
 /** Returns how many steps of the guide have begun. */
@@ -26,6 +26,7 @@ function showRun(at) {
  * @param {string} link
  */
 function openRun(link, isAddress = false) {
+  const savedStep = isAddress || !run ? history.state?.stepLeft : 0;
   enqueue(async () => {
     timeline.stop();
     const left = run?.moves && !run.guide && !isAddress && (await send({ op: "link", at: requestTime() })).link;
@@ -35,7 +36,7 @@ function openRun(link, isAddress = false) {
       if (run || !(await send({ op: "open", text: tour.name })).reset) return;
       showNotice(error);
     }
-    stepLeft = 0;
+    stepLeft = savedStep ?? 0;
     showRun(at);
   });
 }

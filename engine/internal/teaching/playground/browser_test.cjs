@@ -312,6 +312,93 @@ test("playground", async (t) => {
     await page.mouse.move(0, 0);
   });
 
+  await t.test("a double click on a challenge's buttons spends one move at most", async () => {
+    async function doubleClick(selector) {
+      await page.hover(selector);
+      for (const clickCount of [1, 2]) {
+        await page.mouse.down({ clickCount });
+        await page.mouse.up({ clickCount });
+        await idle();
+      }
+    }
+    await open("lose-acks-1");
+    await doubleClick("#produce");
+    assert.equal(await text("#position"), "1 of 2 moves used");
+    await actOn("Broker 2", "Slow");
+    await advance(3000);
+    await doubleClick("#next:text-is('Try again')");
+    assert.equal(await text("#position"), "0 of 2 moves used");
+
+    await actOn("Broker 1", "Cut off");
+    await press("[aria-label='Producer'] button.name");
+    await doubleClick("#tools >> text='Write with acks=1'");
+    assert.ok(await page.isHidden("#notice"));
+    await advance(3000);
+    await doubleClick("#next:text-is('Next scenario')");
+    assert.equal(await page.inputValue("#scenario"), "ghost-write");
+    assert.equal(await text("#position"), "0 of 2 moves used");
+
+    await open("sandbox");
+    await advance(0);
+    await doubleClick("#produce");
+    assert.deepEqual(await log(1), ["a", "b"]);
+    await page.mouse.move(0, 0);
+  });
+
+  await t.test("the picture and the verdict say what is true of wipes, losses and acks=1", async () => {
+    await open("v1/sandbox/unsafe/produce:0:all,wait:205,wipe:2,wipe:3,start:2,start:3,wait:15000/d8ebef2e.");
+    assert.ok(await page.isHidden("#notice"));
+    assert.deepEqual(await texts("[aria-label='Broker 2'] .tag"), ["no controller"]);
+    await actOn("Broker 2", "Wipe");
+    await actOn("Broker 2", "Power off");
+    assert.deepEqual(await texts("[aria-label='Broker 2'] .tag"), ["disk wiped"]);
+
+    await open("ghost-write");
+    await actOn("Producer", "Write with acks=1");
+    await actOn("Broker 1", "Kill");
+    await advance(3000);
+    assert.match(await text("#verdict"), /Use acks=all/);
+
+    await open("sandbox");
+    await advance(0);
+    await actOn("Broker 1", "Cut off");
+    for (let i = 0; i < 2; i++) await actOn("Producer", "Write with acks=1");
+    await advance(3000);
+    assert.match(await text("#verdict"), /Record b .* is lost.* Also lost: a\./);
+    assert.match(await copy("#copy-test"), /"b"/);
+    await page.evaluate(() => timeline.seek(0));
+    assert.doesNotMatch(await copy("#copy-test"), /s\.Cut|s\.Send/);
+  });
+
+  await t.test("a guide resumes at its step after the browser's Back and a reload", async () => {
+    for (const comeBack of [
+      () =>
+        page
+          .selectOption("#scenario", "sandbox")
+          .then(idle)
+          .then(() => page.goBack()),
+      () => page.reload(),
+    ]) {
+      await open("tour/unsafe/step=3");
+      await page.evaluate(() => timeline.pause());
+      await actOn("Broker 2", "Kill");
+      await comeBack();
+      await page.waitForSelector("[aria-label='Broker 2'].down");
+      await press("#resume");
+      assert.equal(await text("#position"), "Step 3 of 5");
+    }
+  });
+
+  await t.test("the tour fits a phone on its side", async () => {
+    await page.setViewportSize({ width: 844, height: 390 });
+    for (let step = 0; step <= 5; step++) {
+      await open(`tour/unsafe/step=${step}`);
+      const unseen = (await page.evaluate(findUnseen)).filter((what) => !what.startsWith("the bottom edge"));
+      assert.deepEqual(unseen, [], `step ${step}`);
+    }
+    await page.setViewportSize(laptop);
+  });
+
   await t.test("a past divergence does not define its offset as a bookmark", async () => {
     await open("kip-279/unsafe/step=6");
     await actOn("Broker 2", "Wipe");

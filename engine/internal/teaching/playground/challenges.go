@@ -160,9 +160,12 @@ func (s *Session) explainNoGhost(w *write) miss {
 	switch {
 	case w.Acks == "0":
 		outcome := fmt.Sprintf("Record %s was sent with acks=0.", w.Value)
-		return miss{outcome, "The producer expects no response, so it cannot see a failure."}
+		return miss{outcome, "The producer expects no response, so it cannot see a failure. Use acks=all."}
 	case w.Acknowledged:
 		outcome := fmt.Sprintf("Record %s was acknowledged, so the producer saw no failure.", w.Value)
+		if w.Acks == "1" {
+			return miss{outcome, "With acks=1 the leader answers at once. Use acks=all, which keeps the producer waiting."}
+		}
 		if w.metFault {
 			return miss{outcome, "The fault came in time, but the leader carried on. It must keep the leader from answering."}
 		}

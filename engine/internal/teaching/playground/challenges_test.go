@@ -35,6 +35,8 @@ func TestMissedChallengeIsExplained(t *testing.T) {
 		{"lose-acks-1", "produce:2:1 produce:0:1", "NOT_LEADER_OR_FOLLOWER for a.* Record b survives"},
 		{"lose-acks-1", "kill:1 kill:2", "No record was produced"},
 		{"ghost-write", "produce:0:all wait:100 kill:1", "saw no failure"},
+		{"ghost-write", "produce:0:1 kill:1", "saw no failure. With acks=1 .* Use acks=all"},
+		{"ghost-write", "produce:0:0 kill:1", "Use acks=all"},
 		{"ghost-write", "kill:1 produce:1:all", "NETWORK_EXCEPTION, but a was never committed"},
 		{"lose-acks-all", "produce:0:1 wait:200 poweroff:1 poweroff:2 poweroff:3", "needs acks=all"},
 		{"lose-acks-all", "produce:0:all wait:100 poweroff:1 poweroff:2 kill:3", "survives on broker 3. Killing a process"},

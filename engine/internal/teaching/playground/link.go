@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"logbook/engine/internal/teaching/animation"
 )
@@ -106,7 +107,7 @@ func (s *Session) checksum() string {
 		}
 		f.Brokers = slices.Clone(f.Brokers)
 		for i := range f.Brokers {
-			f.Brokers[i].Problem = ""
+			f.Brokers[i].Problem, f.Brokers[i].Wiped = "", false
 		}
 		frames = appendIfChanged(frames, f)
 	}
@@ -124,7 +125,9 @@ func openLink(link string) (s *Session, warning string, err error) {
 	if link, err = url.PathUnescape(link); err != nil {
 		return nil, "", err
 	}
-	parts, position := strings.Split(strings.TrimSpace(link), "/"), ""
+	// A link that is copied from a sentence often has some of its punctuation.
+	link = strings.TrimFunc(link, func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
+	parts, position := strings.Split(link, "/"), ""
 	if last := len(parts) - 1; last > 0 && strings.Contains(parts[last], "=") {
 		parts, position = parts[:last], parts[last]
 	}

@@ -39,6 +39,19 @@ func TestInvalidLinks(t *testing.T) {
 	}
 }
 
+func TestLinkFromASentence(t *testing.T) {
+	s := start(t, "sandbox", false)
+	require.NoError(t, s.Play("produce:0:all wait:50"))
+	for link, at := range map[string]float64{s.Link(): 50, s.linkAt(20.25): 20.25, "tour": 0} {
+		for _, end := range []string{".", ">", "%3E", ").", "”,"} {
+			opened, warning, err := openLink(link + end)
+			require.NoError(t, err, link+end)
+			assert.Empty(t, warning)
+			assert.Equal(t, at, opened.opensAt)
+		}
+	}
+}
+
 func TestLinkDetectsDifferentReplay(t *testing.T) {
 	s := start(t, "sandbox", false)
 	require.NoError(t, s.Play("produce:0:all wait:50 kill:2"))

@@ -101,7 +101,7 @@ func (v *Server) dispatch(text string, out *response) (err error) {
 	case q.Op == "link":
 		out.Link = v.link(q)
 	case q.Op == "export":
-		out.Link, out.Test = v.link(q), s.exportTest()
+		return v.export(q, out)
 	case q.Op == "switch":
 		return v.switchRule(q, out)
 	case q.Op == "act":
@@ -145,6 +145,19 @@ func (v *Server) link(q request) string {
 		return v.session.Link()
 	}
 	return v.session.linkAt(*q.At)
+}
+
+// export returns the link to the run, and a test that ends at the user's position. The test of a
+// script that has not been started has all its steps.
+func (v *Server) export(q request, out *response) (err error) {
+	s := v.session
+	if q.At != nil && *q.At < s.Recording.End && (s.guide == nil || *q.At > 0) {
+		if s, err = s.branch(*q.At); err != nil {
+			return err
+		}
+	}
+	out.Link, out.Test = v.link(q), s.exportTest()
+	return nil
 }
 
 // switchRule replaces the run by the same run under the requested rule, and keeps the user's step or time.

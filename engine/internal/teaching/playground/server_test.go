@@ -35,3 +35,28 @@ func TestTakingOverAGuidedRun(t *testing.T) {
 		assert.NotEqual(t, "solved", e.Kind, "the verdict applies only to the script")
 	}
 }
+
+func TestExportEndsAtThePosition(t *testing.T) {
+	testOf := func(moves string) string {
+		s := start(t, "sandbox", false)
+		require.NoError(t, s.Play(moves))
+		return s.exportTest()
+	}
+	const all = "produce:0:all wait:100 kill:1 wait:900 produce:2:1"
+
+	call := newCaller(t)
+	call(`{"op": "open", "text": "sandbox"}`)
+	call(`{"op": "act", "text": %q, "at": 0}`, all)
+	for at, moves := range map[float64]string{
+		0: "", 12: "produce:0:all wait:10", 100: "produce:0:all wait:100",
+		100.25: "produce:0:all wait:100 kill:1", 5000: all,
+	} {
+		exported := call(`{"op": "export", "at": %g}`, at)
+		assert.Equal(t, testOf(moves), exported.Test, at)
+		assert.Equal(t, 1000.25, exported.Added.End, "the run keeps its later moves")
+	}
+
+	guide := call(`{"op": "open", "text": "tour"}`).Guide
+	assert.NotContains(t, call(`{"op": "export", "at": %g}`, guide[0].End).Test, "KillProcess")
+	assert.Contains(t, call(`{"op": "export", "at": 0}`).Test, "KillProcess")
+}

@@ -26,7 +26,7 @@ function saveRun() {
     if (!link) return;
     try {
       if (framed) sessionStorage.setItem(storageKey, link);
-      else history.replaceState(null, "", `#${link}`);
+      else history.replaceState({ stepLeft }, "", `#${link}`);
     } catch {
       // The browser denies storage to this frame, or limits how often the address changes. Copy link still works.
     }
@@ -36,7 +36,7 @@ function saveRun() {
 /** Adds an entry to the browser's history, so that the one with this link is not overwritten. @param {string} link */
 function keepInHistory(link) {
   if (framed) return;
-  history.replaceState(null, "", `#${link}`);
+  history.replaceState({ stepLeft }, "", `#${link}`);
   history.pushState(null, "", `#${link}`);
 }
 

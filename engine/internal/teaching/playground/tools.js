@@ -3,13 +3,30 @@
 /** The selected part of the picture, such as "broker-2", or "" for none. */
 let selected = "";
 
-/**
- * Only a write counts twice in a double click. After any other move, the second click would repeat it, or press the button that undoes it.
- * @param {string} label @param {string} title @param {string} action @param {number} [message]
- */
+/** The label of the button that the first click of a double click pressed. @type {string | undefined} */
+let firstPressed;
+
+// The second click of a double click must not spend a move, or press a button that the first one put under the pointer.
+addEventListener(
+  "click",
+  (e) => {
+    const button = e.target instanceof Element ? e.target.closest("button") : null;
+    if (e.detail < 2) firstPressed = button?.textContent;
+    if (e.detail < 2 || !button || button.closest("#transport")) return;
+
+    const isWrite = button.matches("#produce, [data-action^=produce], [data-action=order]");
+    const mayRepeat = isWrite ? !scenario.moves : !button.dataset.action;
+    if (!mayRepeat || button.textContent !== firstPressed) e.stopPropagation();
+  },
+  { capture: true },
+);
+// Nor must a key that is held down.
+addEventListener("keydown", (e) => e.repeat && e.key === "Enter" && scenario.moves > 0 && e.preventDefault());
+
+/** @param {string} label @param {string} title @param {string} action @param {number} [message] */
 function actionButton(label, title, action, message) {
-  const button = Object.assign(element("button", "", label), { title });
-  button.onclick = (e) => (e.detail < 2 || /^(produce|order)/.test(action)) && act(action, message);
+  const button = Object.assign(element("button", "", label), { title, onclick: () => act(action, message) });
+  button.dataset.action = action;
   return button;
 }
 

@@ -10,6 +10,7 @@ import (
 // violation is a guarantee that the run broke.
 type violation struct {
 	text     string
+	lost     *write // the record that it is about, if it is a loss
 	hasEnded bool
 	// revise updates the other fields, so that they stay true. It may be nil.
 	revise func(*violation)
@@ -49,13 +50,29 @@ func (s *Session) sampleVerdict() *animation.Verdict {
 	}
 	for _, v := range slices.Backward(s.violations) {
 		if !v.hasEnded {
-			return v.verdict()
+			verdict := v.verdict()
+			verdict.Text += s.describeLosses(v.lost)
+			return verdict
 		}
 	}
 	if len(s.violations) == 0 {
 		return nil
 	}
 	return s.violations[len(s.violations)-1].verdict()
+}
+
+// describeLosses returns a sentence that names the lost records other than one, or "".
+func (s *Session) describeLosses(except *write) string {
+	var values []string
+	for _, w := range s.writes {
+		if w.State == lost && w != except {
+			values = append(values, w.Value)
+		}
+	}
+	if values == nil {
+		return ""
+	}
+	return " Also lost: " + listWords(values) + "."
 }
 
 // reportLoss adds the violation of a write that has just been lost.
@@ -79,6 +96,7 @@ func (s *Session) reportLoss(w *write) {
 				"had already left reached %s.", w.Value, listBrokers(holders))
 		}
 	})
+	s.violations[len(s.violations)-1].lost = w
 }
 
 // holdersOf returns the brokers whose logs have a write's record.

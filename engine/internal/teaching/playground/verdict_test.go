@@ -40,6 +40,13 @@ func TestLostRecordIsStillInFlight(t *testing.T) {
 	checkCaptions(t, s)
 }
 
+func TestVerdictNamesEveryLostRecord(t *testing.T) {
+	s := start(t, "sandbox", false)
+	require.NoError(t, s.Play("isolate:1 produce:1:1 produce:1:1 produce:1:1 wait:3000"))
+	assert.Regexp(t, `^Record c .* is lost: .*\. Also lost: a and b\.$`, s.lastFrame().Verdict.Text)
+	checkCaptions(t, s)
+}
+
 func TestDivergenceEnds(t *testing.T) {
 	s := start(t, "kip-279", false)
 	assert.Contains(t, s.lastFrame().Verdict.Text, "have diverged")
