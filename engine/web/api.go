@@ -35,7 +35,6 @@ type api struct {
 	downloads  limiter
 	shutdown   <-chan struct{} // closed on shutdown, to end long polls and downloads
 	decoder    query.Decoder   // nil without a schema registry
-	stores     storageCache
 	produced   produceHistory
 	resets     sync.Map                 // groups with an offset reset in progress
 	roundRobin topic.RoundRobinCounters // round-robin state for records without a key

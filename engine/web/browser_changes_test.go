@@ -172,7 +172,7 @@ func TestSettingsInABrowser(t *testing.T) {
 		await see("= 7 milliseconds");
 		for (let i = 0; i < 2; i++) {
 			await press("Change");
-			await see("This change deletes records now: up to 1 of the topic's 1,");
+			await see("This change may delete records now: up to 1 of the topic's 1,");
 		}
 		await step("is-3d");
 		await fill("Value for t", "7d");

@@ -137,7 +137,11 @@ func TestLongTailInABrowser(t *testing.T) {
 		await see("leaves out 2,000");
 		await press("List them from the start of the tail");
 		await see("50 records.");
-		check(document.querySelector("td.value").textContent === "tailed 0", "the tail's first record");`)
+		check(document.querySelector("td.value").textContent === "tailed 0", "the tail's first record");
+		await see("This list starts where a tail began");
+		await press("List them all");
+		await see("earlier 0");
+		await gone("where a tail began");`)
 }
 
 func TestDownloadsInABrowser(t *testing.T) {

@@ -30,6 +30,7 @@ const (
 
 type downloadQuery struct {
 	Search
+	Expectation
 	Format  string `query:"format" default:"jsonl" enum:"jsonl,csv"`
 	Summary bool   `query:"summary" doc:"end with a line of JSON that has the fields complete, records, notes and error"`
 }
@@ -78,6 +79,9 @@ func (a *api) download(ctx context.Context, w http.ResponseWriter, q *downloadQu
 	defer cancel()
 	s, err := a.newScan(setup, c, q.Search, a.decoder, true)
 	if err != nil {
+		return err
+	}
+	if err := a.checkTopicID(q.Topic, q.Expectation); err != nil {
 		return err
 	}
 	if err := a.downloads.acquire(ctx); err != nil {

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"errors"
@@ -139,7 +140,9 @@ type page struct {
 	Scanned int64    `json:"scanned" doc:"number of records between the start of this page and that of the next"`
 	Notes   []string `json:"notes,omitempty" doc:"what the result may leave out, such as the records behind an open transaction; a count is for this page"`
 
-	Recreated bool `json:"recreated,omitempty" doc:"the cursor is from a deleted topic, so this page starts the new one"`
+	TopicID   string `json:"topic_id" doc:"the id of the topic that was read"`
+	End       int64  `json:"end" doc:"the sum of the selected partitions' high watermarks; it grows when records arrive"`
+	Recreated bool   `json:"recreated,omitempty" doc:"the cursor is from a deleted topic, so this page starts the new one"`
 }
 
 func (a *api) records(ctx context.Context, c *client.Client, q *recordsQuery) (page, error) {
@@ -167,6 +170,7 @@ func (a *api) readPage(ctx context.Context, c *client.Client, q recordsQuery, de
 
 		out.Next, out.More, out.Recreated = s.cursor().String(), s.More(), s.recreated
 		out.Scanned += s.Passed()
+		out.TopicID, out.End = s.topic.ID.String(), s.end()
 		problems := s.settle() + len(s.skipped)
 		isDone := len(out.Records)+problems > 0 || out.More || s.Backward || !time.Now().Before(until)
 		if isDone || !a.awaitRecords(ctx, s, time.Until(until)) {
@@ -246,6 +250,7 @@ func (a *api) awaitRecords(ctx context.Context, s *scan, wait time.Duration) boo
 }
 
 type recordQuery struct {
+	Expectation
 	Topic     string `query:"topic" required:"true" maxLength:"249"`
 	Partition int    `query:"partition" required:"true" minimum:"0"`
 	Offset    int64  `query:"offset" required:"true" minimum:"0"`
@@ -263,7 +268,7 @@ func (a *api) record(ctx context.Context, c *client.Client, q *recordQuery) (sho
 		return shown{}, err
 	}
 	r, err := c.Fetch(ctx, q.Topic, q.Partition, q.Offset, 1, 0)
-	if err != nil {
+	if err = cmp.Or(a.checkTopicID(q.Topic, q.Expectation), err); err != nil {
 		return shown{}, err
 	}
 	if len(r.Records) == 0 || r.Records[0].Offset != q.Offset {

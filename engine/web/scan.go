@@ -169,6 +169,14 @@ func (s *scan) cursor() cursor {
 	return at
 }
 
+// end returns the sum of the high watermarks when the scan began.
+func (s *scan) end() (sum int64) {
+	for _, span := range s.Spans {
+		sum += span.HighWatermark
+	}
+	return sum
+}
+
 // settle counts the records that could not be read, up to the position from which the next page continues.
 func (s *scan) settle() (problems int) {
 	next := s.cursor().offsets

@@ -140,10 +140,11 @@ func describeDeletion(ctx context.Context, c *client.Client, t *metadata.Topic, 
 
 	switch {
 	case expired > 0:
-		return fmt.Sprintf("This change deletes records now: up to %d of the topic's %d, "+
-			"which are older than the retention time.", expired, offsets)
+		return fmt.Sprintf("This change may delete records now: up to %d of the topic's %d, "+
+			"which are older than the retention time. Only whole segments are deleted, so a record "+
+			"stays until the newest one in its segment is that old.", expired, offsets)
 	case shrinks && slices.ContainsFunc(partitions, isTooLarge):
-		return fmt.Sprintf("This change may delete records now: the oldest ones of each partition "+
+		return fmt.Sprintf("This change may delete records now: the oldest segments of each partition "+
 			"that is larger than %s.", quantity.FormatSize(after.RetentionBytes))
 	case compacts && offsets > 0:
 		return "This change may delete records now: compaction keeps only the latest record of each key, " +

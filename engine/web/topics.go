@@ -2,6 +2,7 @@ package web
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"net/http"
 	"slices"
@@ -11,7 +12,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"logbook/engine/client"
-	"logbook/engine/internal/broker/access"
+	"logbook/engine/internal/schedule"
 	"logbook/engine/internal/stall"
 	"logbook/engine/metadata"
 	"logbook/engine/service"
@@ -42,6 +43,7 @@ type partitionDetail struct {
 // topicDetail is a topic's description with the caller's permissions on it.
 type topicDetail struct {
 	Name        string            `json:"name"`
+	ID          string            `json:"id,omitempty" doc:"differs from that of any deleted topic with this name"`
 	Partitioner string            `json:"router"`
 	Replication int               `json:"replication"`
 	Internal    bool              `json:"internal,omitempty" doc:"only the brokers read, write and change it"`
@@ -61,50 +63,35 @@ type topicPermissions struct {
 	Delete       bool `json:"delete"`
 }
 
-// storageCache caches the disk usage and replica sizes that the other brokers report.
-type storageCache struct {
-	mu      sync.Mutex
-	at      time.Time
-	reports map[wire.BrokerID]wire.BrokerStorage
-	caller  access.Caller // the user who last refreshed the cache; it holds only the topics that this user may see
-}
+// peerTimeout is how long a description waits for the other brokers.
+const peerTimeout = time.Second
 
-// storageCacheTTL is how long a storageCache stays fresh.
-const storageCacheTTL = 5 * time.Second
-
-// storage returns each broker's disk usage and replica sizes: current for this broker, and cached for the others. The
-// cache is refreshed only for callers with Describe permission on the cluster. Unresponsive brokers are omitted.
+// storage returns each broker's current disk usage and replica sizes. It omits brokers that do not
+// respond, and all others unless the caller may describe the cluster.
 func (a *api) storage(ctx context.Context, c *client.Client) map[wire.BrokerID]wire.BrokerStorage {
-	a.stores.mu.Lock()
-	defer a.stores.mu.Unlock()
-	who := callerOf(ctx).Caller
-	stale := time.Since(a.stores.at) > storageCacheTTL || a.b.Service().Access().EnforcesACLs() && a.stores.caller != who
-	if stale && a.mayDescribeCluster(ctx) {
-		reports := map[wire.BrokerID]wire.BrokerStorage{}
-		var mu sync.Mutex
-		var asked sync.WaitGroup
-		ctx, cancel := stall.WithTimeout(ctx, time.Second)
-		defer cancel()
-		for _, b := range a.b.Brokers() {
-			if b.Alive && b.ID != wire.BrokerID(a.b.ID()) {
-				asked.Go(func() {
-					if r, err := c.Storage(ctx, b.ID); err == nil {
-						mu.Lock()
-						defer mu.Unlock()
-						reports[b.ID] = r
-					}
-				})
-			}
+	own := wire.BrokerID(a.b.ID())
+	reports := map[wire.BrokerID]wire.BrokerStorage{own: a.b.Storage()}
+	if !a.mayDescribeCluster(ctx) {
+		return reports
+	}
+
+	ctx, cancel := stall.WithTimeout(ctx, peerTimeout)
+	defer cancel()
+	var mu sync.Mutex
+	var asked sync.WaitGroup
+	for _, b := range a.b.Brokers() {
+		if b.Alive && b.ID != own {
+			asked.Go(func() {
+				if r, err := c.Storage(ctx, b.ID); err == nil {
+					mu.Lock()
+					defer mu.Unlock()
+					reports[b.ID] = r
+				}
+			})
 		}
-		asked.Wait()
-		a.stores.reports, a.stores.at, a.stores.caller = reports, time.Now(), who
 	}
-	out := maps.Clone(a.stores.reports)
-	if out == nil {
-		out = map[wire.BrokerID]wire.BrokerStorage{}
-	}
-	out[wire.BrokerID(a.b.ID())] = a.b.Storage()
-	return out
+	asked.Wait()
+	return reports
 }
 
 // replicaIndex holds the size and offsets of each replica, keyed by broker and then by partition.
@@ -159,6 +146,22 @@ func (a *api) lookUpTopic(ctx context.Context, c *client.Client, name string) (*
 	return topics[0], nil
 }
 
+// Expectation is the query parameter with which a request refers to a topic that the caller has
+// seen, and not to a later one with its name. It is exported for the same reason as Search.
+type Expectation struct {
+	TopicID string `query:"topic_id" maxLength:"64" doc:"fail with status 409 unless the topic still has this id"`
+}
+
+// checkTopicID returns an error if the expected topic has been replaced.
+func (a *api) checkTopicID(name string, expected Expectation) error {
+	t := a.b.Service().Image().Topic(name)
+	if expected.TopicID == "" || t == nil || t.ID.String() == expected.TopicID {
+		return nil
+	}
+	return huma.Error409Conflict(fmt.Sprintf(
+		"topic %q was deleted and recreated in the meantime; look at the new topic first", name))
+}
+
 // cleanupPolicy returns the topic's own or inherited cleanup.policy, or "" for the default.
 func (a *api) cleanupPolicy(name string) string {
 	settings, _ := a.b.Service().EffectiveSettings(name) // empty if the topic was just deleted
@@ -206,7 +209,7 @@ func (a *api) topic(ctx context.Context, c *client.Client, q *namePath) (topicDe
 		return !t.Internal && a.isAllowed(who, op, metadata.TopicResource, t.Name)
 	}
 	out := topicDetail{
-		Name: t.Name, Partitioner: t.Partitioner, Replication: t.Replication, Internal: t.Internal, Settings: t.Settings, Partitions: []partitionDetail{},
+		Name: t.Name, Partitioner: t.Partitioner, Replication: t.Replication, Internal: t.Internal, Settings: t.Settings,
 		May: topicPermissions{
 			Read: may(metadata.Read), Write: may(metadata.Write), Alter: may(metadata.Alter), AlterConfigs: may(metadata.AlterConfigs), Delete: may(metadata.Delete),
 		},
@@ -217,23 +220,42 @@ func (a *api) topic(ctx context.Context, c *client.Client, q *namePath) (topicDe
 	if out.Settings == nil {
 		out.Settings = map[string]string{}
 	}
+	if known := a.b.Service().Image().Topic(t.Name); known != nil {
+		out.ID = known.ID.String()
+	}
+	out.Partitions = a.describePartitions(ctx, c, t)
+	return out, nil
+}
+
+// describePartitions takes offsets only from the leaders, because a follower's high watermark lags.
+func (a *api) describePartitions(ctx context.Context, c *client.Client, t wire.Topic) []partitionDetail {
 	held := replicasOf(a.storage(ctx, c))
-	asked := 0
+	out := make([]partitionDetail, len(t.Partitions))
+	var missing []int
 	for i, p := range t.Partitions {
-		x := held.lookup(service.Partition{Topic: t.Name, ID: i}, wire.BrokerID(a.b.ID()), p)
-		if x.HighWatermark < 0 && p.Leader != 0 && asked < overviewLimit {
-			asked++
-			if st, err := partitionStatus(ctx, a.b, t.Name, i); err == nil {
-				for _, r := range st.Replicas {
-					if r.Broker == st.Leader && r.Known {
-						x.LogStartOffset, x.HighWatermark = r.LogStartOffset, st.HighWatermark
-					}
-				}
+		id := service.Partition{Topic: t.Name, ID: i}
+		size := held.lookup(id, wire.BrokerID(a.b.ID()), p).Bytes
+		out[i] = partitionDetail{Partition: p, LogStart: unknown, HighWatermark: unknown, Bytes: size}
+		if x, ok := held[p.Leader][id]; ok && x.HighWatermark >= 0 {
+			out[i].LogStart, out[i].HighWatermark = x.LogStartOffset, x.HighWatermark
+		} else if p.Leader != 0 && len(missing) < overviewLimit {
+			missing = append(missing, i)
+		}
+	}
+
+	ctx, cancel := stall.WithTimeout(ctx, peerTimeout)
+	defer cancel()
+	_ = schedule.Each(len(missing), maxConcurrentRequests, func(n int) error {
+		i := missing[n]
+		status, _ := partitionStatus(ctx, a.b, t.Name, i) // after an error, the offsets stay unknown
+		for _, r := range status.Replicas {
+			if r.Broker == status.Leader && r.Known {
+				out[i].LogStart, out[i].HighWatermark = r.LogStartOffset, status.HighWatermark
 			}
 		}
-		out.Partitions = append(out.Partitions, partitionDetail{Partition: p, LogStart: x.LogStartOffset, HighWatermark: x.HighWatermark, Bytes: x.Bytes})
-	}
-	return out, nil
+		return nil
+	})
+	return out
 }
 
 // disk is a broker's disk usage.
@@ -263,7 +285,13 @@ func (a *api) disks(ctx context.Context, c *client.Client, _ *none) ([]disk, err
 
 type createQuery struct{ Body wire.CreateTopic }
 
+type deleteQuery struct {
+	Expectation
+	Name string `path:"name" maxLength:"249"`
+}
+
 type alterQuery struct {
+	Expectation
 	Name string `path:"name" maxLength:"249"`
 	Body struct {
 		Partitions int                `json:"partitions,omitempty" minimum:"0" doc:"new partition count; it can only increase"`
@@ -300,6 +328,9 @@ func topicRoutes(h huma.API, a *api) {
 			if err := a.authorize(ctx, "alter_topic", change); err != nil {
 				return none{}, err
 			}
+			if err := a.checkTopicID(q.Name, q.Expectation); err != nil {
+				return none{}, err
+			}
 			for name, value := range change.Settings {
 				if value == nil {
 					continue
@@ -313,8 +344,11 @@ func topicRoutes(h huma.API, a *api) {
 			return none{}, c.AlterTopic(ctx, change)
 		})
 	registerWithClient(h, a, http.MethodDelete, "delete-topic", apiPath+"topics/{name}", "Deletes a topic, with all its records",
-		func(ctx context.Context, c *client.Client, q *namePath) (none, error) {
+		func(ctx context.Context, c *client.Client, q *deleteQuery) (none, error) {
 			if err := a.authorize(ctx, "delete_topic", wire.DeleteTopic{Name: q.Name}); err != nil {
+				return none{}, err
+			}
+			if err := a.checkTopicID(q.Name, q.Expectation); err != nil {
 				return none{}, err
 			}
 			return none{}, c.DeleteTopic(ctx, q.Name)

@@ -2,6 +2,7 @@ package web_test
 
 import (
 	"net/http"
+	"slices"
 	"testing"
 	"time"
 
@@ -14,7 +15,7 @@ import (
 )
 
 type detail struct {
-	Name       string
+	Name, ID   string
 	Settings   map[string]string
 	Partitions []struct {
 		Leader        int
@@ -66,22 +67,69 @@ func TestATopicOverHTTP(t *testing.T) {
 	s.requireError(http.StatusBadRequest, http.MethodDelete, "/api/v1/topics/__groups", nil)
 }
 
+// startSteadySite starts three brokers whose leaders do not change on a slow machine.
+func startSteadySite(t *testing.T) *site {
+	return startSite(t, 3, func(c *server.Config) {
+		c.Log.FS, c.FailAfter, c.LagTimeout = vfs.NewMem(), 600, 30*time.Second
+	}, nil)
+}
+
+// remotePartition returns a partition that broker 1 does not lead.
+func (s *site) remotePartition(name string) int {
+	m, err := s.client.Metadata(s.t.Context(), name)
+	require.NoError(s.t, err)
+	return slices.IndexFunc(m.Topics[0].Partitions, func(p wire.Partition) bool { return p.Leader != 1 })
+}
+
+// checkCounts checks that every count is current, wherever the partition's leader is.
+func checkCounts(t *testing.T, s *site) {
+	s.createTopic("counted", 3)
+	for n := range 6 {
+		s.fill("counted", n%3, "value", 1)
+
+		var sum int64
+		for _, p := range get[detail](s, "/api/v1/topics/counted/details").Partitions {
+			sum += p.HighWatermark - p.LogStart
+		}
+		assert.EqualValues(t, n+1, sum)
+		assert.EqualValues(t, n+1, get[summary](s, "/api/v1/summary").Topics[0].Records)
+	}
+}
+
+func TestRequestsForAReplacedTopicFail(t *testing.T) {
+	s := startSite(t, 1, nil, nil)
+	s.createTopic("t", 1)
+	old := get[detail](s, "/api/v1/topics/t/details").ID
+	s.recreateTopic("t", 1)
+	s.fill("t", 0, "new", 1)
+	current := get[detail](s, "/api/v1/topics/t/details").ID
+
+	for _, c := range []struct {
+		method, path string
+		body         any
+	}{
+		{http.MethodGet, "record?topic=t&partition=0&offset=0&", nil},
+		{http.MethodGet, "download?topic=t&", nil},
+		{http.MethodPatch, "topics/t?", map[string]int{"partitions": 2}},
+		{http.MethodDelete, "topics/t?", nil},
+	} {
+		path := "/api/v1/" + c.path + "topic_id="
+		assert.Contains(t, s.requireError(http.StatusConflict, c.method, path+old, c.body), "recreated")
+		s.requireSuccess(c.method, path+current, c.body)
+	}
+}
+
 // A broker can describe, read and write partitions that it has no replica of.
 func TestRemotePartitions(t *testing.T) {
-	s := startSite(t, 3, func(c *server.Config) {
-		c.Log.FS, c.FailAfter, c.LagTimeout = vfs.NewMem(), 600, 30*time.Second // a slow fsync would depose the controller
-	}, nil)
+	s := startSteadySite(t)
+	checkCounts(t, s)
+
 	_, err := s.client.CreateTopic(t.Context(), wire.CreateTopic{Name: "spread", Partitions: 3, Replication: 1})
 	require.NoError(t, err)
 	for p := range 3 {
 		s.requireSuccess(http.MethodPost, "/api/v1/records", map[string]any{"topic": "spread", "partition": p, "value": map[string]any{"text": "x"}})
 	}
 	assert.Len(t, get[page](s, "/api/v1/records", "topic", "spread").Records, 3)
-	deadline := time.Now().Add(time.Minute)
-	// Poll until all three brokers are listed. A broker that responded too slowly stays missing until the cache expires.
-	for len(get[[]any](s, "/api/v1/disks")) < 3 && time.Now().Before(deadline) {
-		time.Sleep(50 * time.Millisecond)
-	}
 	for _, p := range get[detail](s, "/api/v1/topics/spread/details").Partitions {
 		assert.Equal(t, int64(1), p.HighWatermark)
 	}

@@ -1,5 +1,5 @@
 // The router: renders the view for the URL fragment and refreshes it while the tab is visible.
-import {bytes, dim, el, failure, link, pluralize, num, replace} from "./dom.js";
+import {bytes, dim, el, failure, isPaused, link, pluralize, num, replace} from "./dom.js";
 import {isTemporary, request, sleep} from "./request.js";
 import {setProblem, watchHealth} from "./banner.js";
 import {throughput} from "./chart.js";
@@ -127,12 +127,17 @@ async function show() {
 async function keepFresh(v, signal) {
   const gone = el("section", {hidden: true}),
     paused = el("div", {id: "paused", role: "status"});
+  const showPause = () => {
+    const text = isPaused() ? "Updates are paused while text is selected. Click anywhere to resume." : "";
+    if (paused.textContent !== text) paused.textContent = text;
+  };
+  document.addEventListener("selectionchange", showPause, {signal});
   main.append(gone, paused);
   while (!signal.aborted) {
     await sleep(v.every || 3000);
     if (signal.aborted || document.hidden) continue;
-    paused.textContent = getSelection().isCollapsed ? "" : "Updates are paused while text is selected. Click anywhere to resume.";
-    if (paused.textContent) continue;
+    showPause();
+    if (isPaused()) continue;
     const err = await v.refresh().then(
       () => null,
       err => err,

@@ -1,5 +1,5 @@
 // Line charts of the time series from /api/v1/history.
-import {bytes, el, rate} from "./dom.js";
+import {bytes, el, rate, zone} from "./dom.js";
 
 const ns = "http://www.w3.org/2000/svg";
 function svg(tag, attributes, ...children) {
@@ -11,7 +11,7 @@ function svg(tag, attributes, ...children) {
 
 const width = 800,
   height = 120;
-const clock = ms => new Date(ms).toLocaleTimeString("en-GB", {hour: "2-digit", minute: "2-digit"});
+const clock = ms => new Date(ms).toLocaleTimeString("en-GB", {hour: "2-digit", minute: "2-digit"}) + " " + zone(ms);
 
 // round rounds n up to a convenient axis maximum.
 function round(n) {

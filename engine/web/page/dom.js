@@ -71,15 +71,26 @@ export function bytes(n) {
 
 export const rate = n => (n < 0 ? "unknown" : (n >= 10 || n === 0 ? num(Math.round(n)) : n.toFixed(1)) + " records/s");
 
+// zone returns the browser's offset from UTC at a time, as in UTC+2 or UTC-3:30.
+export function zone(ms) {
+  const east = -Math.round(new Date(ms).getTimezoneOffset()),
+    minutes = Math.abs(east) % 60;
+  if (!east) return "UTC";
+  return `UTC${east < 0 ? "-" : "+"}${Math.floor(Math.abs(east) / 60)}${minutes ? ":" + String(minutes).padStart(2, "0") : ""}`;
+}
+
 export function time(ms) {
   const d = new Date(ms),
     two = n => String(n).padStart(2, "0");
   if (isNaN(d)) return String(ms);
   const date = `${d.getFullYear()}-${two(d.getMonth() + 1)}-${two(d.getDate())}`;
-  return `${date} ${two(d.getHours())}:${two(d.getMinutes())}:${two(d.getSeconds())}.${String(d.getMilliseconds()).padStart(3, "0")}`;
+  return `${date} ${two(d.getHours())}:${two(d.getMinutes())}:${two(d.getSeconds())}.${String(d.getMilliseconds()).padStart(3, "0")} ${zone(ms)}`;
 }
 
 export const lag = n => (n > 0 ? el("span", {className: "warn"}, "lag " + num(n)) : dim(n < 0 ? "lag unknown" : "no lag"));
+
+// isPaused reports whether the page must not change, because text is selected.
+export const isPaused = () => !getSelection().isCollapsed;
 
 let toastTimer;
 
@@ -99,6 +110,13 @@ export function field(label, input, hint) {
   const help = hint && el("small", {id: input.id + "-hint"}, hint);
   if (help) input.setAttribute("aria-describedby", help.id);
   return el("div", {className: "field"}, el("label", {htmlFor: input.id}, label), input, help);
+}
+
+// timeField is a field whose label names the zone in which a local time is read.
+export function timeField(input) {
+  const element = field("Time", input);
+  if (input.type === "datetime-local") element.firstChild.dataset.zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
+  return element;
 }
 
 // showField shows or hides what field returned. A hidden input is disabled, or an invalid value in it would block its form.

@@ -29,14 +29,14 @@ export function saveFile(name, parts) {
 
 /**
  * complete returns a listed record with everything that the list truncated.
- * @param {string} topic
+ * @param {{name: string, id?: string}} topic the topic that the record was listed from
  * @param {Listed} r
  */
 export async function complete(topic, r) {
   const headers = r.headers ?? [];
   const cut = [r.key, r.value, r.decoded_key, r.decoded_value, ...headers.map((h) => h.value)].some((c) => c?.cut);
   if (!cut && headers.length < previewHeaders) return r;
-  return await request("record", { query: { topic, partition: r.partition, offset: r.offset } });
+  return await request("record", { query: { topic: topic.name, topic_id: topic.id, partition: r.partition, offset: r.offset } });
 }
 
 /**

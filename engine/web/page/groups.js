@@ -1,5 +1,5 @@
 // Consumer groups: the list, the detail view and the offset reset dialog.
-import {button, dialog, dim, el, failure, field, groupLink, lag, link, pluralize, num, replace, select, showField, table, toast, topicLink} from "./dom.js";
+import {button, dialog, dim, el, failure, field, groupLink, lag, link, pluralize, num, replace, select, showField, table, timeField, toast, topicLink} from "./dom.js";
 import {request} from "./request.js";
 import {chart} from "./chart.js";
 import {filtered, missingGroups} from "./topics.js";
@@ -55,14 +55,18 @@ function resetOffsets(g, done) {
   const when = el("input", {type: "datetime-local", step: 1, value: local}),
     offset = el("input", {type: "number", value: 0}),
     shift = el("input", {type: "number", value: -100});
-  const extra = {time: field("Time", when), offset: field("Offset", offset, "-10 is 10 records before the end"), shift: field("Records", shift, "A negative number rewinds")};
+  const extra = {time: timeField(when), offset: field("Offset", offset, "-10 is 10 records before the end"), shift: field("Records", shift, "A negative number rewinds")};
   const preview = el("div", {"aria-live": "polite"});
   let edits = 0;
   // The broker checks every offset of the preview, also those that stay. A second preview finds commits in other partitions.
   const apply = async (query, offsets) => {
     try {
-      const added = (await request("offsets", {query})).find(x => !offsets.some(o => o.topic === x.topic && o.partition === x.partition));
+      const now = await request("offsets", {query}),
+        previewed = x => offsets.find(o => o.topic === x.topic && o.partition === x.partition);
+      const added = now.find(x => !previewed(x));
       if (added) throw new Error(`The reset would now include ${added.topic}/${added.partition}; nothing was changed, so preview again.`);
+      const shorter = now.find(x => x.offset + (x.lag || 0) < previewed(x).offset);
+      if (shorter) throw new Error(`${shorter.topic}/${shorter.partition} now ends before the new offset; nothing was changed, so preview again.`);
       await request("offsets", {method: "POST", body: {group: g.group, offsets}});
     } finally {
       preview.replaceChildren();

@@ -1,5 +1,5 @@
 // The record browser: pagination, search and live tail.
-import {bytes, button, dim, el, failure, field, link, pluralize, num, replace, select, showField, toast, time, topicLink} from "./dom.js";
+import {bytes, button, dim, el, failure, field, isPaused, link, pluralize, num, replace, select, showField, toast, time, timeField, topicLink, zone} from "./dom.js";
 import {isTemporary, request, sleep} from "./request.js";
 import {bytesOf, formats, isText, summary, viewer} from "./content.js";
 import {complete, download, saveFile} from "./download.js";
@@ -54,7 +54,7 @@ async function detail(topic, r, open, shownAs) {
       r.value && isText(r.value) && button("Copy the value", () => copy(r.value)),
       r.value &&
         button("Save the value", () =>
-          saveFile(`${topic}-${r.partition}-${r.offset}` + (!isText(r.value) ? ".bin" : isJSON(r.value.text) ? ".json" : ".txt"), [bytesOf(r.value)]),
+          saveFile(`${topic.name}-${r.partition}-${r.offset}` + (!isText(r.value) ? ".bin" : isJSON(r.value.text) ? ".json" : ".txt"), [bytesOf(r.value)]),
         ),
       open && button("Produce it again…", () => open(r)),
     ),
@@ -105,7 +105,7 @@ function row(topic, r, produceIt, shownAs, fieldName) {
 }
 
 // recordsView renders the record browser. The search parameters in state are kept in sync with the URL. update
-// takes the topic's current description, and showNew makes the list include a record that was just produced.
+// compares the list with the topic's current description, and showNew makes it include a record that was just produced.
 export function recordsView(topic, state, signal, mayProduce) {
   const selected = {
     order: state.get("order") || "newest",
@@ -118,7 +118,8 @@ export function recordsView(topic, state, signal, mayProduce) {
   };
   const produceIt = mayProduce && (r => produce(topic, () => showNew(), r));
   const rows = el("tbody"),
-    status = el("p", {className: "dim", role: "status"}),
+    status = el("p", {className: "dim", role: "status", tabIndex: -1}),
+    outdated = el("p", {className: "warn outdated", role: "status"}),
     notes = el("div", {role: "status"}),
     unlisted = el("p", {className: "warn", hidden: true}),
     saved = el("div", {role: "status"}),
@@ -128,15 +129,17 @@ export function recordsView(topic, state, signal, mayProduce) {
   const fieldName = () => selected.field.split("=")[0].trim().replace(/^(partition|offset|timestamp|key|value)$/, "");
   const fieldHead = el("th", {scope: "col", className: "matched"});
   let search; // the parameters that select every match, listed or not
+  let listed; // the ID of the topic that the rows are from, and its end when they were read
   const saveAs = format => async () => {
     const stopper = new AbortController();
-    downloads.replaceChildren(
+    replace(
+      downloads,
       dim("Downloading…"),
-      button("Cancel", () => stopper.abort()),
+      button("Cancel", () => stopper.abort(), {data: {k: format}}),
     );
     saved.replaceChildren();
     try {
-      const summary = await download(search, format, stopper.signal);
+      const summary = await download({...search, topic_id: listed?.id}, format, stopper.signal);
       toast(`Saved ${pluralize(summary.records, "record")}.`);
       replace(
         saved,
@@ -148,9 +151,9 @@ export function recordsView(topic, state, signal, mayProduce) {
         saved.replaceChildren(failure(new Error("Nothing was saved: " + err.message)));
       }
     }
-    downloads.replaceChildren(...downloadButtons);
+    replace(downloads, downloadButtons);
   };
-  const downloadButtons = [button("Download JSON Lines", saveAs("jsonl")), button("Download CSV", saveAs("csv"))];
+  const downloadButtons = [button("Download JSON Lines", saveAs("jsonl"), {data: {k: "jsonl"}}), button("Download CSV", saveAs("csv"), {data: {k: "csv"}})];
   const downloads = el("span", {className: "downloads", hidden: true}, downloadButtons);
   const list = el(
     "table",
@@ -189,14 +192,13 @@ export function recordsView(topic, state, signal, mayProduce) {
   });
   const partition = el("select", {name: "partition"});
   // A partition that the topic lacks stays in the menu while it is chosen, so that the menu describes the list.
-  const update = (current, chosen = partition.value) => {
-    topic = current;
+  const listPartitions = chosen => {
     const options = [["-1", "All partitions"], ...topic.partitions.map((_, i) => [String(i), "Partition " + i])];
     if (!options.some(([value]) => value === chosen)) options.push([chosen, `Partition ${chosen} (does not exist)`]);
     if (options.map(([, text]) => text).join("") !== partition.textContent) partition.replaceChildren(...select(options, chosen).children);
     partition.value = chosen;
   };
-  update(topic, selected.partition);
+  listPartitions(selected.partition);
   const offset = el("input", {type: "number", step: 1, required: true, value: selected.order === "offset" ? selected.from : "0"});
   // A time from the URL stays as it is until it is edited: a local time can name two instants, and an age has none.
   const from = (selected.order === "time" && selected.from) || new Date(1000 * Math.floor(Date.now() / 1000 - 3600)).toISOString();
@@ -210,7 +212,7 @@ export function recordsView(topic, state, signal, mayProduce) {
   const text = el("input", {type: "search", value: selected.text, autocomplete: "off", spellcheck: "false"});
   const condition = el("input", {type: "search", value: selected.field, placeholder: "path=value", autocomplete: "off", spellcheck: "false"});
   const offsetField = field("Offset", offset),
-    whenField = field("Time", when);
+    whenField = timeField(when);
   const toggleFields = () => {
     showField(offsetField, orderMenu.value === "offset");
     showField(whenField, orderMenu.value === "time");
@@ -259,21 +261,62 @@ export function recordsView(topic, state, signal, mayProduce) {
   signal.addEventListener("abort", () => aborter.abort());
   const add = (records, first) => {
     list.hidden = downloads.hidden = !rows.childElementCount && !records.length;
-    for (const r of records) rows[first ? "prepend" : "append"](...row(topic.name, r, produceIt, shownAs, fieldName()));
+    for (const r of records) rows[first ? "prepend" : "append"](...row({name: topic.name, id: listed.id}, r, produceIt, shownAs, fieldName()));
   };
   let readOn; // continues a list that has reached the end of the topic
+  let reading = false; // whether a page is being added to the list
   // showNew leaves a tail alone, which finds the record by itself, and so does a forward search that has yet to reach it.
   function showNew() {
     if (selected.order === "newest") load(Math.max(pageSize, rows.childElementCount / 2 + 1));
     else readOn?.();
   }
+  // update is the one place that notices that the rows no longer describe the topic.
+  function update(current) {
+    const isRecreated = topic.id && current.id && current.id !== topic.id && current.id !== listed?.id;
+    topic = current;
+    listPartitions(partition.value);
+    if (!search) return; // the user may not read the topic
+
+    const isTail = selected.order === "live";
+    if (isRecreated) {
+      if (isTail) clear(); // it goes on with the new topic by itself
+      else load();
+      return showNotes(["the topic was deleted and recreated, so its earlier records are no longer listed"]);
+    }
+    if (!listed || listed.id !== topic.id || reading) return;
+
+    const partitions = selected.partition === "-1" ? topic.partitions : topic.partitions.slice(selected.partition).slice(0, 1);
+    const hasGrown = !isTail && partitions.reduce((sum, p) => sum + p.high_watermark, 0) > listed.end;
+    const hasShrunk = [...rows.children].some(({record: r}) => r && r.offset < topic.partitions[r.partition]?.log_start);
+    const isInUse = list.matches(":focus-within") || rows.querySelector(".more:not([hidden])");
+    const isShort = readOn && !isFiltered() && rows.childElementCount <= 2 * pageSize;
+    if (selected.order !== "newest" && hasGrown) readOn?.();
+    else if (hasGrown && isShort && !isInUse) return void load();
+
+    const hasNewer = hasGrown && selected.order === "newest";
+    const text = hasShrunk ? "Some of these records have since been deleted. " : hasNewer ? "The topic has newer records than this list. " : "";
+    if (text === (outdated.firstChild?.textContent ?? "")) return;
+    const refresh = () => {
+      scrollTo(0, 0);
+      status.focus({preventScroll: true});
+      load();
+    };
+    replace(outdated, text, text && !isTail && button("Refresh", refresh, {className: "small", data: {k: "refresh"}}));
+  }
+  const isFiltered = () => selected.key || selected.text || selected.field;
+  function clear() {
+    rows.replaceChildren();
+    outdated.replaceChildren();
+    list.hidden = downloads.hidden = unlisted.hidden = true;
+    listed = undefined;
+  }
   async function load(wanted = pageSize) {
     aborter.abort();
     aborter = new AbortController();
     const loadSignal = aborter.signal;
-    rows.replaceChildren();
+    clear();
     readOn = undefined;
-    list.hidden = downloads.hidden = unlisted.hidden = true;
+    reading = false;
     saved.replaceChildren();
     fieldHead.remove();
     fieldHead.textContent = fieldHead.title = fieldName();
@@ -299,6 +342,7 @@ export function recordsView(topic, state, signal, mayProduce) {
   }
   function fail(err) {
     if (err.name === "AbortError") return;
+    reading = false;
     replace(status, failure(err));
     controls.replaceChildren();
   }
@@ -321,7 +365,11 @@ export function recordsView(topic, state, signal, mayProduce) {
     for (let pause = 500; ; pause = Math.min(5000, 2 * pause)) {
       try {
         const page = await request("records", {query, signal: loadSignal});
-        if (page.recreated) rows.replaceChildren();
+        while (selected.order === "live" && isPaused() && !loadSignal.aborted) await sleep(100);
+        loadSignal.throwIfAborted();
+        if (page.recreated) clear();
+        // The later pages of a backward list add only older records.
+        if (!listed || selected.order !== "newest") listed = {id: page.topic_id, end: page.end};
         return page;
       } catch (err) {
         if (!isTemporary(err) && !(err.status === 404 && selected.order === "live")) throw err;
@@ -333,13 +381,16 @@ export function recordsView(topic, state, signal, mayProduce) {
   }
   // browse adds one page. A request returns after a few seconds, so a search of a large topic takes several.
   async function browse(query, loadSignal, seen, found, wanted = pageSize) {
-    const filtered = query.key || query.text || query.field;
+    const filtered = isFiltered();
     const progress = () => `${pluralize(found, "record")} found, ${num(seen)} scanned`;
     let page,
       stopped = false;
     status.textContent = "Reading…";
+    const hadFocus = foot.matches(":focus-within");
+    if (hadFocus) status.focus({preventScroll: true});
     foot.replaceChildren();
     readOn = undefined;
+    reading = true;
     for (;;) {
       page = await readPage({...query, limit: Math.min(wanted, maxPageSize)}, loadSignal);
       if (page.recreated) seen = found = 0;
@@ -367,10 +418,16 @@ export function recordsView(topic, state, signal, mayProduce) {
         : filtered
           ? `${progress()}${page.more ? " so far" : ""}.`
           : pluralize(found, "record") + (page.more ? "" : "; end of results") + ".";
-    controls.replaceChildren();
+    reading = false;
     const next = () => browse(query, loadSignal, seen, found).catch(fail);
     if (page.more) foot.append(button(filtered ? "Continue search" : "Show more", next));
     else readOn = next;
+    if (controls.matches(":focus-within") || (hadFocus && status.matches(":focus"))) (foot.firstChild ?? status).focus({preventScroll: true});
+    controls.replaceChildren();
+
+    unlisted.hidden = !selected.at || Boolean(page.recreated);
+    if (selected.at)
+      replace(unlisted, "This list starts where a tail began, and leaves out earlier records. ", link(linkTo({...selected, at: ""}), "List them all"));
   }
   // startTail notes where the topic ends. The tail, its download and the link to its older records all start there.
   async function startTail(loadSignal) {
@@ -385,15 +442,14 @@ export function recordsView(topic, state, signal, mayProduce) {
       aborter = new AbortController();
       follow(tail, aborter.signal).catch(fail);
     };
-    controls.replaceChildren(
-      button("Stop", () => {
-        aborter.abort();
-        status.textContent = `Stopped after ${pluralize(tail.found, "record")}.`;
-        controls.replaceChildren(button("Resume", resume));
-      }),
-    );
+    const stop = () => {
+      aborter.abort();
+      status.textContent = `Stopped after ${pluralize(tail.found, "record")}.`;
+      replace(controls, button("Resume", resume, {data: {k: "tail"}}));
+    };
+    replace(controls, button("Stop", stop, {data: {k: "tail"}}));
     for (;;) {
-      const text = tail.found ? `${pluralize(tail.found, "record")} since ${time(tail.began).slice(11, 19)}` : "Waiting for new records…";
+      const text = tail.found ? `${pluralize(tail.found, "record")} since ${time(tail.began).slice(11, 19)} ${zone(tail.began)}` : "Waiting for new records…";
       if (status.textContent !== text) status.replaceChildren(el("span", {className: "pulse"}), text);
       const page = await readPage({...search, at: tail.at, wait_ms: 15000, limit: 200}, loadSignal);
       tail.at = page.next;
@@ -417,6 +473,6 @@ export function recordsView(topic, state, signal, mayProduce) {
     : "You do not have permission to read this topic. A super user can grant it with logbook access allow.";
   if (!topic.may.read) return {view: el("section", {"aria-label": "Records"}, el("p", {className: "empty"}, refusal)), update, showNew: () => {}};
   load();
-  const bar = el("div", {className: "progress"}, status, controls, downloads);
+  const bar = el("div", {className: "progress"}, status, controls, downloads, outdated);
   return {view: el("section", {"aria-label": "Records"}, form, bar, saved, notes, unlisted, list, foot), update, showNew};
 }

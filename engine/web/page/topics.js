@@ -84,10 +84,19 @@ export function topicsView(start) {
   return {view, refresh: async () => list.update((await request("summary")).topics)};
 }
 
+const unitMs = {ms: 1, mil: 1, s: 1e3, m: 6e4, h: 36e5, d: 864e5, w: 6048e5};
+
+// comparable returns a setting in a form that does not depend on its units or order. The broker checks the value as typed.
+function comparable(name, value) {
+  if (!name.endsWith(".ms")) return value.split(/\s*,\s*/).sort().join();
+  const parts = [...value.replaceAll("_", "").toLowerCase().matchAll(/(-?[\d.]+)\s*(ms|mil|[a-z]|)[a-z]*/g)];
+  return parts.reduce((sum, [, n, unit]) => sum + n * unitMs[unit || "ms"], 0) || value;
+}
+
 function addSetting(settings, name, value, source) {
-  if (Object.hasOwn(settings, name) && settings[name] !== value)
+  if (!Object.hasOwn(settings, name)) settings[name] = value;
+  else if (comparable(name, settings[name]) !== comparable(name, value))
     throw new Error(`Other settings has ${name}=${settings[name]}, but ${source} sets it too. Keep only one of them.`);
-  settings[name] = value;
 }
 
 // settingLines parses one name=value setting per line.
@@ -163,15 +172,21 @@ export function createTopic(start) {
 const countOffsets = topic =>
   topic.partitions.some(p => p.high_watermark < 0) ? -1 : topic.partitions.reduce((n, p) => n + p.high_watermark - p.log_start, 0);
 
+// changeTopic fails if another topic has taken the name since this one was shown.
+const changeTopic = (topic, method, body) => request("topics/" + encodeURIComponent(topic.name), {method, body, query: {topic_id: topic.id}});
+
 function deleteTopic(topic) {
   const typed = el("input", {required: true, autocomplete: "off", spellcheck: "false"});
   const extent = el("b", {textContent: "all records"});
-  let records = -1;
+  let agreed; // the most records that a confirmation deletes
   const recount = async () => {
     const now = await request("topics/" + encodeURIComponent(topic.name) + "/details").catch(() => null);
-    records = now ? countOffsets(now) : -1;
+    const records = now ? countOffsets(now) : -1;
     const text = records < 0 ? "all records" : `${pluralize(records, "record")} in ${pluralize(now.partitions.length, "partition")}`;
     if (extent.textContent !== text) extent.textContent = text;
+    const most = records < 0 ? Infinity : records;
+    agreed ??= most;
+    return most;
   };
   const {box, submit} = dialog(
     "Delete topic " + topic.name + "?",
@@ -184,11 +199,14 @@ function deleteTopic(topic) {
       danger: true,
       act: async () => {
         if (typed.value.trim() !== topic.name) throw new Error(`You typed "${typed.value.trim()}", but the topic is ${topic.name}.`);
-        if (records === 0) {
-          await recount();
-          if (records !== 0) throw new Error("The topic is no longer empty, so it was not deleted. Confirm again to delete it.");
+        const records = await recount();
+        if (records > agreed) {
+          const change = records === Infinity ? "can no longer be counted" : agreed ? "has grown" : "is no longer empty";
+          agreed = Infinity; // or a topic with a running producer could never be deleted
+          typed.value = "";
+          throw new Error(`The topic ${change}, so it was not deleted. Type its name again to delete it.`);
         }
-        await request("topics/" + encodeURIComponent(topic.name), {method: "DELETE"});
+        await changeTopic(topic, "DELETE");
         toast(`Deleted topic ${topic.name}.`);
         location.hash = "#/topics";
       },
@@ -222,14 +240,22 @@ function changeSetting(topic, s, value, done) {
     const effect = await preview(to, true);
     if (signal.aborted || !box.open) return false;
     const apply = async () => {
-      await request(path, {method: "PATCH", body: {settings: {[s.name]: to}}});
+      await changeTopic(topic, "PATCH", {settings: {[s.name]: to}});
       toast(`Set ${s.name} to ${inWords(effect.value)}.`);
       done();
     };
     if (!effect.deletes) return apply();
-    warning.textContent = `${s.name} would be ${inWords(effect.value)}. ${effect.deletes} This cannot be undone.`;
-    offer("Change and delete records", apply);
-    return false;
+    const warn = (text, confirm) => {
+      warning.textContent = `${s.name} would be ${inWords(effect.value)}. ${text} This cannot be undone.`;
+      offer("Change and delete records", confirm);
+      return false;
+    };
+    // A new count is shown only once, or a topic with a running producer could never be changed.
+    return warn(effect.deletes, async () => {
+      const {deletes} = await preview(to, true);
+      if (signal.aborted) return false;
+      return deletes && deletes !== effect.deletes ? warn(`Nothing was changed yet, because the count is now different. ${deletes}`, apply) : apply();
+    });
   };
   const {box, run, offer, withdraw} = dialog(
     "Change " + s.name,
@@ -313,7 +339,7 @@ function partitionsView(start, topic, reload) {
       {
         ok: "Add",
         act: async () => {
-          await request("topics/" + encodeURIComponent(topic.name), {method: "PATCH", body: {partitions: Number(n.value)}});
+          await changeTopic(topic, "PATCH", {partitions: Number(n.value)});
           toast(`${topic.name} has ${n.value} partitions.`);
           reload();
         },
@@ -419,7 +445,7 @@ export async function topicView(start, name, tab, state, signal) {
   async function drawBody() {
     if (records) return records.update(topic);
     if (tab === "groups") return replace(body, await consumersView(topic));
-    const shown = JSON.stringify(tab === "settings" ? [topic.settings, topic.effective_settings, topic.may] : topic);
+    const shown = JSON.stringify(tab === "settings" ? [topic.id, topic.settings, topic.effective_settings, topic.may] : topic);
     if (shown === drawn) return;
     drawn = shown;
     replace(body, tab === "settings" ? settingsView(start, topic, reload, allSettings) : partitionsView(start, topic, reload));
