@@ -61,5 +61,8 @@ func FuzzUnfinishedCell(f *testing.F) {
 		last := len(source.Lines) - 1
 		_, err := s.WriteDraft(ctx, text, last, len(source.Lines[last]))
 		assert.NoError(t, err)
+
+		// Notes and hints read the cell as it is on the screen.
+		newClient(t).play(true, "a: "+text, "y: %%\nprint(x)", "z: var z int", "y z")
 	})
 }

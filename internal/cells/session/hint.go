@@ -153,62 +153,6 @@ func (s *Session) hint(ctx context.Context, a *attempt, f *file, problems []prob
 	return "", 0
 }
 
-// undefinedName matches a name that is missing, or a method and its type.
-var undefinedName = regexp.MustCompile(
-	`^undefined: (\S+)$|undefined \(type \*?([\pL\pN_]+)\S* has no field or method ([^\s,)]+)\)`)
-
-// declaringCellHint names the cell that declares what a problem finds undefined, or returns "".
-func (s *Session) declaringCellHint(p problem) string {
-	match := undefinedName.FindStringSubmatch(p.message)
-	if match == nil {
-		return ""
-	}
-	key := cmp.Or(match[1], match[2]+"~"+match[3])
-	name := strings.Replace(key, "~", ".", 1)
-	find := func(c *shownCell) *cells.Declaration {
-		if !strings.Contains(c.Text, cmp.Or(match[1], match[3])) {
-			return nil
-		}
-		c.parse()
-		return declarationOf(key, c.own)
-	}
-
-	for _, c := range slices.Backward(s.view.above) {
-		r, d := s.runs[c.ID], find(c)
-		switch {
-		case d == nil:
-		case r == nil:
-			return fmt.Sprintf("%s is declared above, in %s, which has not run. "+
-				"Run it, or choose Run > Run All Above Selected Cell.", name, s.title(c, d))
-		case r.record != nil && declarationOf(key, r.record.Declarations) != nil:
-			return fmt.Sprintf("%s is declared in %s, but a later cell has removed it.", name, s.title(c, d))
-		case c.Text == r.Text:
-			return fmt.Sprintf("%s is declared in %s, which did not compile. Correct it, and run it.",
-				name, s.title(c, d))
-		default:
-			return fmt.Sprintf("%s is declared in %s, which was edited since it ran. Run it again.",
-				name, s.title(c, d))
-		}
-	}
-	for _, c := range s.view.below {
-		if d := find(c); d != nil {
-			return fmt.Sprintf("%s is declared below, in %s, and a cell sees only those above it. "+
-				"Move that cell up.", name, s.title(c, d))
-		}
-	}
-	return ""
-}
-
-// declarationOf returns the declaration that has a key, or nil.
-func declarationOf(key string, list []*cells.Declaration) *cells.Declaration {
-	for _, d := range list {
-		if slices.Contains(d.Keys, key) {
-			return d
-		}
-	}
-	return nil
-}
-
 var unusedDotImport = regexp.MustCompile(`^import \. "(.*)"$`)
 
 // dotImportHint returns the advice for a dot import that a cell does not use, or "".

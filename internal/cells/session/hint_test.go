@@ -50,25 +50,6 @@ func TestCaretFollowsTabsAndMultibyteCharacters(t *testing.T) {
 	assert.Equal(t, "bad\n    g(\"é\",    x)\n              ^", p.String())
 }
 
-func TestHintNamesTheCellThatDeclaresAName(t *testing.T) {
-	t.Parallel()
-	const long = "import \"a/p\"\n\nfunc f() int {\n\treturn 1\n}"
-	for want, steps := range map[string][]string{
-		"f is declared above, in the cell with `func f() int`, which has not run.": {"a: " + long, "z: " + usesF, "z"},
-		"f is declared below, in the cell with `func f() int`, and":                {"z: " + usesF, "a: " + long, "z"},
-		"f is declared below, in cell [1], and":                                    {"z: " + usesF, "a: " + one, "a z"},
-		"f is declared in cell [1], which did not compile.":                        {"a: func f() int {}", "z: " + usesF, "a z"},
-		"f is declared in cell [1], which was edited":                              {"a: var v int", "z: " + usesF, "a", "a: " + one, "z"},
-		"f is declared in cell [1], but a later cell has removed it.":              {"a: " + one, "z: %rm f\n" + usesF, "a z"},
-		"T.M is declared below, in cell [2]":                                       {"a: type T int", "z: %%\nT(1).M()", "b: func (T) M() {}", "a b z"},
-		"no cell declares f.":                                                      {"a: " + one, "z: " + usesF, "a", "a: ", "z"},
-		"cell [1] was edited since it ran, so this cell has its old f.":            {"a: " + one, "z: %%\nf(1)", "a", "a: func f(int) {}", "z"},
-	} {
-		got := newClient(t).play(true, steps...)
-		assert.True(t, strings.HasPrefix(got, want), "%q: %s", steps, got)
-	}
-}
-
 func TestHintFollowsItsError(t *testing.T) {
 	t.Parallel()
 	_, err := newClient(t).execute(Cell{Text: "var total int\n%%\ntotal = ``\nprint(totl)"})

@@ -27,35 +27,15 @@ func (s *Session) notes(p *cells.Program, isTest bool) []string {
 	return notes
 }
 
-// outOfStep returns one line that names the cells above which a program has in another version than
-// the screen shows, and those below that redefine what it uses. It returns "" if there are none, as
-// whenever cells run from the top in a new kernel.
+// outOfStep returns one line that names the cells which would change a program if they ran as the
+// screen shows them, or stood above it. It returns "" if there are none, as it does whenever cells
+// run from the top in a new kernel.
 func (s *Session) outOfStep(p *cells.Program, isTest bool) string {
 	u := newUsage(p, isTest)
-
-	// nearer has the keys for which a nearer cell has the last word.
-	nearer := map[string]bool{}
 	var findings []string
-	for _, d := range p.Declarations {
-		if d.Cell == p.Cell {
-			addKeys(nearer, d)
-		}
+	if !s.current.resets {
+		findings = s.checkAllAbove(u)
 	}
-	for _, c := range slices.Backward(s.view.above) {
-		r := s.runs[c.ID]
-		if finding := s.checkAbove(c, r, u, nearer); finding != "" {
-			findings = append(findings, finding)
-		}
-		if r != nil && r.resets {
-			break
-		}
-		if r != nil && r.record != nil {
-			for _, d := range r.record.Declarations {
-				addKeys(nearer, d)
-			}
-		}
-	}
-	slices.Reverse(findings)
 
 	for _, c := range s.view.below {
 		r := s.runs[c.ID]
@@ -81,12 +61,35 @@ func (s *Session) outOfStep(p *cells.Program, isTest bool) string {
 	return strings.Join(findings, "; ") + "."
 }
 
-func addKeys(keys map[string]bool, d *cells.Declaration) {
-	for _, key := range d.Keys {
-		if d.Names != nil || d.Receiver != "" {
-			keys[key] = true
+// checkAllAbove says how each cell above is out of step with a program, if it is.
+func (s *Session) checkAllAbove(u *usage) (findings []string) {
+	nearer := map[string]bool{} // the keys whose definition in a nearer cell wins
+	add := func(list []*cells.Declaration) {
+		for _, d := range list {
+			for _, key := range d.Keys {
+				nearer[key] = d.Names != nil || d.Receiver != ""
+			}
 		}
 	}
+
+	own := slices.DeleteFunc(slices.Clone(u.program.Declarations), func(d *cells.Declaration) bool {
+		return d.Cell != u.program.Cell
+	})
+	add(own)
+	for _, c := range slices.Backward(s.view.above) {
+		r := s.runs[c.ID]
+		if finding := s.checkAbove(c, r, u, nearer); finding != "" {
+			findings = append(findings, finding)
+		}
+		if r != nil && r.resets {
+			break
+		}
+		if r != nil && r.record != nil {
+			add(r.record.Declarations)
+		}
+	}
+	slices.Reverse(findings)
+	return findings
 }
 
 // checkAbove says how a cell above, whose run may be nil, is out of step with a program, or returns "".

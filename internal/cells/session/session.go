@@ -9,7 +9,8 @@
 //	write its program and add imports     file.go
 //	compile and link it                   builder.go, cache.go, process_group.go
 //	name the cells that are out of step   note.go
-//	explain a failure                     problem.go, hint.go, conflict.go, misspelling.go
+//	explain a failure                     problem.go, hint.go, conflict.go, undefined.go,
+//	                                      misspelling.go
 //
 // Between cells, ahead.go fills the cache with the next cells of a lesson, and draft.go writes an
 // unfinished cell for completion.
@@ -170,8 +171,7 @@ func (s *Session) Forget(key string) (removed []cells.Entry) {
 
 // Reset is %reset.
 func (s *Session) Reset() {
-	s.view.memory, s.view.above = cells.Memory{}, nil
-	s.history = cells.Memory{}
+	s.view.memory, s.history = cells.Memory{}, cells.Memory{}
 	s.current.resets, s.current.removals = true, nil
 	s.imports = nil
 }
