@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"logbook/internal/ipynb"
+	"logbook/internal/notebook/ipynb"
 	"logbook/tutorials/internal/course"
 
 	"github.com/stretchr/testify/assert"

@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"strings"
 
-	"logbook/internal/ipynb"
+	"logbook/internal/notebook/ipynb"
 )
 
 var testCell = regexp.MustCompile(`(?m)^%test\b`)

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"logbook/internal/ipynb"
+	"logbook/internal/notebook/ipynb"
 
 	"github.com/stretchr/testify/assert"
 )

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"logbook/internal/ipynb"
+	"logbook/internal/notebook/ipynb"
 )
 
 // Patterns for index entries: links to the glossary, KIPs and Kafka settings.

@@ -15,7 +15,7 @@ import (
 	"strings"
 
 	"logbook/internal/interrupt"
-	"logbook/internal/ipynb"
+	"logbook/internal/notebook/ipynb"
 	"logbook/tutorials/internal/course"
 )
 

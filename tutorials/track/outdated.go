@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"logbook/internal/ipynb"
+	"logbook/internal/notebook/ipynb"
 )
 
 // Outdated returns the names, such as "09-replication", of the notebooks in mine that were copied from another version

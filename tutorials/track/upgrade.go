@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"logbook/internal/ipynb"
+	"logbook/internal/notebook/ipynb"
 	"logbook/tutorials/internal/course"
 	"logbook/tutorials/track/internal/merged"
 )

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"logbook/internal/ipynb"
+	"logbook/internal/notebook/ipynb"
 )
 
 // contentsName is the notebook that JupyterLab opens first.

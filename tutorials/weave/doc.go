@@ -18,7 +18,7 @@
 // internal/course; the name "contents" selects that notebook for -run. The names "experiment" and "failover-cost" select
 // the starter notebooks, which have no source: -run checks their stored outputs and runs their tests.
 //
-// For a notebook that is not a lesson, use "logbook notebook test". Both read cells with package internal/cells.
+// For a notebook that is not a lesson, use "logbook notebook test". Both read cells with package internal/notebook/cells.
 //
 // # Source format
 //

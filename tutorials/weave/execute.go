@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"logbook/internal/ipynb"
+	"logbook/internal/notebook/ipynb"
 	"logbook/tutorials/weave/cell"
 )
 

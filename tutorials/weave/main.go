@@ -12,7 +12,7 @@ import (
 	"slices"
 	"sync"
 
-	"logbook/internal/ipynb"
+	"logbook/internal/notebook/ipynb"
 	"logbook/tutorials/internal/course"
 )
 

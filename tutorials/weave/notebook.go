@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"strings"
 
-	"logbook/internal/ipynb"
+	"logbook/internal/notebook/ipynb"
 )
 
 // weaveNotebook generates a lesson's notebook. Cells whose source is unchanged keep their outputs from old.

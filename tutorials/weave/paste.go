@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"slices"
 
-	"logbook/internal/ipynb"
+	"logbook/internal/notebook/ipynb"
 	"logbook/tutorials/weave/cell"
 )
 

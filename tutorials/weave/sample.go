@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"logbook/internal/ipynb"
+	"logbook/internal/notebook/ipynb"
 )
 
 // A sample is an example of a cell's variable output and pictures, stored in the Markdown source for readers who do

@@ -9,7 +9,7 @@ import (
 	"regexp"
 	"strings"
 
-	"logbook/internal/ipynb"
+	"logbook/internal/notebook/ipynb"
 )
 
 // codePattern matches a fenced block or a code span, which hold neither links nor headings.

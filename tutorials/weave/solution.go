@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"logbook/internal/cells"
+	"logbook/internal/notebook/cells"
 	"logbook/tutorials/weave/cell"
 )
 

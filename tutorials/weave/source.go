@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"logbook/internal/cells"
+	"logbook/internal/notebook/cells"
 
 	"logbook/internal/notebook/nbtest"
 )

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"logbook/internal/cells"
+	"logbook/internal/notebook/cells"
 
 	"logbook/internal/notebook/nbtest"
 )

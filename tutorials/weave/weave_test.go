@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"logbook/internal/ipynb"
+	"logbook/internal/notebook/ipynb"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"

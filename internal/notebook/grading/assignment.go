@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"logbook/internal/ipynb"
+	"logbook/internal/notebook/ipynb"
 )
 
 // An Assignment is what a teacher's notebook asks of students.

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"logbook/internal/cells"
+	"logbook/internal/notebook/cells"
 )
 
 // separate returns a declaration for each key, as [cells.Reach] takes them. So of a block of

@@ -7,7 +7,7 @@ import (
 	"go/token"
 	"slices"
 
-	"logbook/internal/cells"
+	"logbook/internal/notebook/cells"
 )
 
 // rename gives other names to some of the identifiers in a declaration. It leaves fields and

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"logbook/internal/cells"
-	"logbook/internal/ipynb"
+	"logbook/internal/notebook/cells"
+	"logbook/internal/notebook/ipynb"
 	"logbook/internal/notebook/nbtest"
 )
 

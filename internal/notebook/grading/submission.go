@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"logbook/internal/ipynb"
+	"logbook/internal/notebook/ipynb"
 	"logbook/internal/notebook/nbtest"
 )
 

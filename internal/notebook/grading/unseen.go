@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"logbook/internal/cells"
-	"logbook/internal/ipynb"
+	"logbook/internal/notebook/cells"
+	"logbook/internal/notebook/ipynb"
 )
 
 // unseenWork returns notes on work for an exercise that the student has handed in, but that was not

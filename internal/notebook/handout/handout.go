@@ -12,8 +12,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"logbook/internal/ipynb"
 	"logbook/internal/notebook/grading"
+	"logbook/internal/notebook/ipynb"
 )
 
 // Result describes a handout.

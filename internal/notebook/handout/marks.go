@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"logbook/internal/ipynb"
 	"logbook/internal/notebook/grading"
+	"logbook/internal/notebook/ipynb"
 	"logbook/internal/spelling"
 )
 

@@ -6,8 +6,8 @@ import (
 	"net/url"
 	"regexp"
 
-	"logbook/internal/ipynb"
 	"logbook/internal/notebook/grading"
+	"logbook/internal/notebook/ipynb"
 )
 
 // digestKey marks a copy. It is not ipynb.DigestKey, so that neither this package nor the course

@@ -3,7 +3,7 @@ package handout
 import (
 	"testing"
 
-	"logbook/internal/ipynb"
+	"logbook/internal/notebook/ipynb"
 
 	"github.com/stretchr/testify/require"
 )

@@ -11,8 +11,8 @@ import (
 	"slices"
 	"strings"
 
-	"logbook/internal/ipynb"
 	"logbook/internal/notebook/grading"
+	"logbook/internal/notebook/ipynb"
 )
 
 // prove returns an error unless a notebook's copy has all of its exercises, and none is solved.

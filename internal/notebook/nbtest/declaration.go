@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"strings"
 
-	"logbook/internal/cells"
+	"logbook/internal/notebook/cells"
 )
 
 var testingName = regexp.MustCompile(`^(Test|Benchmark|Example|Fuzz)($|\P{Ll})`)

@@ -4,7 +4,7 @@ import (
 	"embed"
 	"sync"
 
-	"logbook/internal/cells"
+	"logbook/internal/notebook/cells"
 )
 
 const runnerPreamble = "// This file runs the cells as the kernel does. " +

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"logbook/internal/cells"
+	"logbook/internal/notebook/cells"
 )
 
 // An environment is where the go command and goimports run for a notebook.

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"logbook/internal/cells"
+	"logbook/internal/notebook/cells"
 )
 
 // Each module has a package of one name, which no cell imports.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"logbook/internal/cells"
+	"logbook/internal/notebook/cells"
 	"logbook/internal/notebook/nbtest/expect"
 	"logbook/internal/shell"
 )

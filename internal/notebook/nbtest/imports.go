@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"logbook/internal/cells"
+	"logbook/internal/notebook/cells"
 
 	"golang.org/x/tools/imports"
 )

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"logbook/internal/cells"
+	"logbook/internal/notebook/cells"
 )
 
 // A sourcePackage is a package that a joiner copies.

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"logbook/internal/cells"
+	"logbook/internal/notebook/cells"
 	"logbook/internal/notebook/nbtest/expect"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"logbook/internal/cells"
+	"logbook/internal/notebook/cells"
 )
 
 func (s *step) addCellMagic(words []string, input string) {

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strconv"
 
-	"logbook/internal/cells"
+	"logbook/internal/notebook/cells"
 	"logbook/internal/notebook/nbtest/runner"
 )
 

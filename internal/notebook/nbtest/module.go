@@ -14,7 +14,7 @@ import (
 	"slices"
 	"strings"
 
-	"logbook/internal/cells"
+	"logbook/internal/notebook/cells"
 
 	"golang.org/x/mod/modfile"
 	gomodule "golang.org/x/mod/module"

@@ -3,7 +3,7 @@ package nbtest
 import (
 	"testing"
 
-	"logbook/internal/cells"
+	"logbook/internal/notebook/cells"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"

@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"logbook/internal/cells"
+	"logbook/internal/notebook/cells"
 	"logbook/internal/notebook/nbtest/expect"
 	"logbook/internal/notebook/nbtest/sandbox"
 )

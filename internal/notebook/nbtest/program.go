@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode"
 
-	"logbook/internal/cells"
+	"logbook/internal/notebook/cells"
 )
 
 // A program is the kernel's program for a cell, and how it is built and run.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"logbook/internal/cells"
+	"logbook/internal/notebook/cells"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"logbook/internal/cells"
+	"logbook/internal/notebook/cells"
 )
 
 // A sharedPackage is the test's own package. It takes a cell only if the cell behaves there as in its own program.

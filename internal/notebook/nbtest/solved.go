@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"logbook/internal/cells"
+	"logbook/internal/notebook/cells"
 )
 
 // A teacher's notebook grades an exercise twice: with the stub, and again with the solution. Only

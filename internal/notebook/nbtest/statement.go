@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"logbook/internal/cells"
+	"logbook/internal/notebook/cells"
 )
 
 // WithInputs returns the last of some statements, after the earlier ones that have one of the local

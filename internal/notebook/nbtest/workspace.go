@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"logbook/internal/cells"
+	"logbook/internal/notebook/cells"
 	"logbook/internal/notebook/nbtest/runner"
 	"logbook/internal/notebook/nbtest/sandbox"
 )

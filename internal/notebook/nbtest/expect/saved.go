@@ -18,7 +18,7 @@ import (
 	"strconv"
 	"strings"
 
-	"logbook/internal/cells"
+	"logbook/internal/notebook/cells"
 )
 
 // A Notebook is a notebook in nbformat 4.

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"logbook/internal/ipynb"
+	"logbook/internal/notebook/ipynb"
 )
 
 // A file is a notebook as it was before the run.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"logbook/internal/ipynb"
+	"logbook/internal/notebook/ipynb"
 	"logbook/internal/notebook/nbtest"
 	"logbook/internal/notebook/nbtest/expect"
 )

@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"logbook/internal/ipynb"
+	"logbook/internal/notebook/ipynb"
 	"logbook/internal/notebook/nbtest"
 	"logbook/internal/notebook/nbtest/expect"
 	"logbook/internal/testcache"

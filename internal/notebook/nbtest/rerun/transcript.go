@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"strings"
 
-	"logbook/internal/ipynb"
+	"logbook/internal/notebook/ipynb"
 	"logbook/internal/notebook/nbtest"
 	"logbook/internal/notebook/nbtest/expect"
 )

@@ -7,7 +7,7 @@ import (
 	"github.com/janpfeifer/gonb/internal/kernel"
 	"github.com/janpfeifer/gonb/internal/specialcmd"
 
-	"logbook/internal/cells/session"
+	"logbook/internal/notebook/cells/session"
 )
 
 // handleExecuteRequest runs a cell, or takes the notebook's cells from extension.js. Nothing is built

@@ -11,8 +11,8 @@ import (
 	"github.com/janpfeifer/gonb/internal/jpyexec"
 	"github.com/janpfeifer/gonb/internal/kernel"
 
-	"logbook/internal/cells"
-	"logbook/internal/cells/session"
+	"logbook/internal/notebook/cells"
+	"logbook/internal/notebook/cells/session"
 )
 
 // IsEmptyLines reports whether a cell has nothing to build.

@@ -7,7 +7,7 @@ import (
 	"github.com/janpfeifer/gonb/internal/kernel"
 	"golang.org/x/mod/modfile"
 
-	"logbook/internal/cells/session"
+	"logbook/internal/notebook/cells/session"
 )
 
 // Session remembers and builds the cells, in place of State.Definitions, which stays empty.

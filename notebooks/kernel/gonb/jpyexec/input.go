@@ -3,7 +3,7 @@ package jpyexec
 import (
 	"github.com/janpfeifer/gonb/internal/kernel"
 
-	"logbook/internal/cells/terminal"
+	"logbook/internal/notebook/cells/terminal"
 )
 
 // connectInput decides what the process reads. It returns a keyboard for a cell's program, if the

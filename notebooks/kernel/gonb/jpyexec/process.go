@@ -9,8 +9,8 @@ import (
 
 	"github.com/janpfeifer/gonb/internal/kernel"
 
-	"logbook/internal/cells"
-	"logbook/internal/cells/terminal"
+	"logbook/internal/notebook/cells"
+	"logbook/internal/notebook/cells/terminal"
 )
 
 // labBroker matches the command line of a broker from lab.StartBroker, which outlives its cell.

@@ -7,7 +7,7 @@ import (
 	"github.com/janpfeifer/gonb/internal/goexec"
 	"github.com/janpfeifer/gonb/internal/kernel"
 
-	"logbook/internal/cells"
+	"logbook/internal/notebook/cells"
 )
 
 // Parse adds the lines of a cell's commands to taken. If runs is set, it executes the commands until

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"logbook/internal/cells"
+	"logbook/internal/notebook/cells"
 )
 
 // explainRefusal returns the message for a cell that was not compiled.

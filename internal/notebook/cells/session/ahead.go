@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"logbook/internal/cells"
-	"logbook/internal/ipynb"
+	"logbook/internal/notebook/cells"
+	"logbook/internal/notebook/ipynb"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"logbook/internal/cells"
+	"logbook/internal/notebook/cells"
 )
 
 // notes returns a line for each way in which a program differs from what the screen suggests.

@@ -16,7 +16,7 @@ import (
 	"slices"
 	"strings"
 
-	"logbook/internal/cells"
+	"logbook/internal/notebook/cells"
 	"logbook/internal/spelling"
 )
 

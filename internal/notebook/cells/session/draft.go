@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"logbook/internal/cells"
+	"logbook/internal/notebook/cells"
 )
 
 // WriteDraft writes main.go for a cell that is being typed, so that gopls can complete or describe

@@ -10,11 +10,11 @@ import (
 )
 
 func TestTrackedNotebooksAreWrittenAsTheyWereRead(t *testing.T) {
-	names, err := filepath.Glob("../../notebooks/[0-9][0-9]-*.ipynb")
+	names, err := filepath.Glob("../../../notebooks/[0-9][0-9]-*.ipynb")
 	require.NoError(t, err)
 	require.NotEmpty(t, names)
 
-	for _, name := range append(names, "../../notebooks/experiment.ipynb") {
+	for _, name := range append(names, "../../../notebooks/experiment.ipynb") {
 		want, err := os.ReadFile(name)
 		require.NoError(t, err)
 		n, err := Read(name)

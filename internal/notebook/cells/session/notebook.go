@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"logbook/internal/cells"
+	"logbook/internal/notebook/cells"
 )
 
 // A Cell is a code cell of the notebook.

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"logbook/internal/cells"
+	"logbook/internal/notebook/cells"
 )
 
 func TestDraft(t *testing.T) {

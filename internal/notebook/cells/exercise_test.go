@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"logbook/internal/cells"
+	"logbook/internal/notebook/cells"
 )
 
 func TestIsStub(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"logbook/internal/cells"
+	"logbook/internal/notebook/cells"
 )
 
 // conflictHint returns the advice for problems in the declarations of other cells.

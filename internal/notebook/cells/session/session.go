@@ -34,7 +34,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"logbook/internal/cells"
+	"logbook/internal/notebook/cells"
 )
 
 // Config says where a session works.

@@ -20,7 +20,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"logbook/internal/cells"
+	"logbook/internal/notebook/cells"
 )
 
 // fakeImporter gives every package the constant N and the function Parse.

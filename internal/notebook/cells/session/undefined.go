@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"logbook/internal/cells"
+	"logbook/internal/notebook/cells"
 )
 
 // undefinedName matches a name that is missing, or a method and its type.

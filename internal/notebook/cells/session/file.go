@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"logbook/internal/cells"
+	"logbook/internal/notebook/cells"
 )
 
 // The names of a program's file. Package lab reads the first.

@@ -16,7 +16,7 @@ import (
 	"slices"
 	"strings"
 
-	"logbook/internal/cells"
+	"logbook/internal/notebook/cells"
 )
 
 // The files of the kernel's module that notebooks/kernel/workspace.py writes.

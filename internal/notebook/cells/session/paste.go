@@ -3,7 +3,7 @@ package session
 import (
 	"strings"
 
-	"logbook/internal/cells"
+	"logbook/internal/notebook/cells"
 )
 
 // restoreExercise returns the text of a cell in which the user has pasted an answer over a whole
