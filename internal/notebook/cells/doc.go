@@ -10,6 +10,8 @@
 //	Memory.Then      adds that record to the others            memory.go
 //	Memory.Program   merges them into the cell's program       program.go, scope.go, grader.go
 //
+// [Reach] finds the code that other code needs, and exercise.go recognizes stubs and graded checks.
+//
 // The installer compiles this package and those below it into GoNB. They may import only each
 // other, packages ipynb and spelling, and the standard library.
 //
