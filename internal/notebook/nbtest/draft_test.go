@@ -18,7 +18,5 @@ func TestStoppedDraftLeavesNothing(t *testing.T) {
 	StartDraft(t.Context(), "notes/n.ipynb").Stop()
 
 	assert.NoDirExists(t, "notes/n-test")
-	left, err := os.ReadDir(temporary)
-	require.NoError(t, err)
-	assert.Empty(t, left)
+	assert.Empty(t, leftIn(t, temporary))
 }

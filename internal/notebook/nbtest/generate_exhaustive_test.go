@@ -72,12 +72,10 @@ func TestRefusalAndWaysOut(t *testing.T) {
 	assert.NoFileExists(t, "data/out/copied")
 	assert.FileExists(t, "data/out/original")
 
-	left, err := os.ReadDir(temp)
-	require.NoError(t, err)
-	assert.Empty(t, left)
+	assert.Empty(t, leftIn(t, temp))
 
 	writeNotebook(t, "both.ipynb", unrun("%%sh\n# test: in place"), unrun("// test: copy data"))
-	_, err = Write(t.Context(), "both.ipynb")
+	_, err := Write(t.Context(), "both.ipynb")
 	assert.ErrorContains(t, err, `cell 1 has "test: in place", which copies nothing, but cell 2`)
 }
 

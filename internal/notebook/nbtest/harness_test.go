@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -47,6 +48,14 @@ func readFile(t *testing.T, name string) string {
 	data, err := os.ReadFile(name)
 	require.NoError(t, err)
 	return string(data)
+}
+
+// leftIn returns the entries of a temporary directory. Package imports keeps its index there
+// whenever a test binary starts, as this one does to act as goimports.
+func leftIn(t *testing.T, dir string) []os.DirEntry {
+	entries, err := os.ReadDir(dir)
+	require.NoError(t, err)
+	return slices.DeleteFunc(entries, func(e os.DirEntry) bool { return e.Name() == "goimports" })
 }
 
 type object = map[string]any
