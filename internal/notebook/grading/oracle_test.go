@@ -188,7 +188,7 @@ func compareWithPlainRuns(t *testing.T, first, count uint64) {
 
 		switch got := r.Marks[0].Status; {
 		case want == "":
-			assert.True(t, got != Passed || r.Notes != nil, about)
+			assert.Contains(t, summary(r), "Run All gives no verdict", about)
 		case got == Unclear:
 			assert.True(t, s.hasConflict && r.Notes != nil && r.Score == 0, about)
 		default:

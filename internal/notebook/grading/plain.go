@@ -123,9 +123,10 @@ func (s *submission) reconcile(x *exercise, m Mark, plain map[*check]trial) (Mar
 		t, isTried := plain[k]
 		return isTried && t.verdicts == 0
 	}
+	crashes := func(k *check) bool { return lacksVerdict(k) && plain[k].isBuilt && other.Reason != m.Reason }
 
 	switch {
-	case diff.names == nil || other.Status == m.Status:
+	case diff.names == nil || (other.Status == m.Status && !slices.ContainsFunc(x.checks, crashes)):
 		return m, ""
 	case slices.ContainsFunc(x.checks, lacksVerdict):
 		return m, fmt.Sprintf("Run All gives no verdict on %s (%s)", x.name, nbtest.Shorten(other.Reason))
