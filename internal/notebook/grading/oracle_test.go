@@ -19,7 +19,7 @@ import (
 // version of each, and the teacher's checks. It shares no code with the grader.
 
 var (
-	firstSeed = flag.Uint64("first", 1, "the first seed of TestMarksEqualAPlainRun")
+	firstSeed = flag.Uint64("first", 6, "the first seed of TestMarksEqualAPlainRun")
 	seedCount = flag.Uint64("seeds", 3, "its number of submissions")
 )
 
