@@ -19,7 +19,7 @@ import (
 // version of each, and the teacher's checks. It shares no code with the grader.
 
 var (
-	firstSeed = flag.Uint64("first", 1, "the first seed of TestMarksEqualAPlainRun")
+	firstSeed = flag.Uint64("first", 6, "the first seed of TestMarksEqualAPlainRun")
 	seedCount = flag.Uint64("seeds", 3, "its number of submissions")
 )
 
@@ -188,7 +188,7 @@ func compareWithPlainRuns(t *testing.T, first, count uint64) {
 
 		switch got := r.Marks[0].Status; {
 		case want == "":
-			assert.True(t, got != Passed || r.Notes != nil, about)
+			assert.Contains(t, summary(r), "Run All gives no verdict", about)
 		case got == Unclear:
 			assert.True(t, s.hasConflict && r.Notes != nil && r.Score == 0, about)
 		default:
