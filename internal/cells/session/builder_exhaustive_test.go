@@ -41,3 +41,10 @@ func TestStandardLibrarysCCodeIsCached(t *testing.T) {
 	k.run(cell)
 	assert.NotContains(t, k.takeLog(), "link")
 }
+
+func TestCellSurvivesTheDeletionOfTheCacheDuringItsBuild(t *testing.T) {
+	t.Parallel()
+	k := newKernel(t, t.TempDir())
+	writeFile(t, k.config.Go, "#!/bin/sh\nrm -rf '"+k.config.Cache+"'\nexec go \"$@\"\n")
+	assert.Equal(t, "1", k.run("func main() { print(1) }"))
+}

@@ -69,10 +69,3 @@ func TestCellRunsWithoutACache(t *testing.T) {
 	writeFile(t, home+"/the cache", "not a directory")
 	assert.Equal(t, "1", newKernel(t, home).run("func main() { print(1) }"))
 }
-
-func TestCellSurvivesTheDeletionOfTheCacheDuringItsBuild(t *testing.T) {
-	t.Parallel()
-	k := newKernel(t, t.TempDir())
-	writeFile(t, k.config.Go, "#!/bin/sh\nrm -rf '"+k.config.Cache+"'\nexec go \"$@\"\n")
-	assert.Equal(t, "1", k.run("func main() { print(1) }"))
-}

@@ -4,6 +4,8 @@ package session
 
 import (
 	"testing"
+
+	"github.com/stretchr/testify/assert"
 )
 
 func TestHintsForTheSignsOfADiff(t *testing.T) {
@@ -16,4 +18,9 @@ func TestHintsForTheSignsOfADiff(t *testing.T) {
 		"var a = struct{ A int }{\n+\tA: 1,\n}": "line 2 starts with +",
 		"var a = []string{\n-1,\n}":             "",
 	})
+}
+
+func TestHintForAnUnusedDotImport(t *testing.T) {
+	t.Parallel()
+	assert.Contains(t, newKernel(t, t.TempDir()).fail(`import . "unicode/utf8"`), "\n    %rm .~unicode/utf8")
 }

@@ -55,8 +55,3 @@ func TestHintFollowsItsError(t *testing.T) {
 	_, err := newClient(t).execute(Cell{Text: "var total int\n%%\ntotal = ``\nprint(totl)"})
 	assert.Regexp(t, `(?s)^cannot use .*undefined: totl.*\nHint: did you mean total`, err)
 }
-
-func TestHintForAnUnusedDotImport(t *testing.T) {
-	t.Parallel()
-	assert.Contains(t, newKernel(t, t.TempDir()).fail(`import . "unicode/utf8"`), "\n    %rm .~unicode/utf8")
-}
