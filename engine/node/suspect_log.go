@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"path/filepath"
+	"slices"
 
 	"logbook/engine/commitlog"
 	"logbook/engine/failure"
@@ -23,6 +24,9 @@ import (
 // follower that is merely behind rewinds nobody. Until then it outlasts a restart, as the file
 // disk.SuspectMarker if the evidence itself would not.
 //
+// With deferred fsync, an intact log is suspect too if it wins an election from outside the ISR,
+// because the others have lost even more.
+//
 // Other logs are not checked, since a client may commit beyond the end on purpose.
 
 // GroupCheck rewinds the groups of suspect logs. Its methods must not block.
@@ -39,6 +43,7 @@ type suspicion struct {
 	marked  bool // the log has disk.SuspectMarker
 	found   bool // there is evidence that holds however the log was fsynced
 	unclean bool // the log was not closed cleanly
+	behind  bool // records may have been committed without this replica since it was last in the ISR
 
 	waiting    bool   // it is to lead once the groups have been rewound
 	rewoundFor *int32 // the leader epoch for which the groups have been rewound
@@ -98,7 +103,7 @@ func (d *replicaDriver) endSuspicion() {
 				"broker", d.node.opt.ID, "partition", d.partition, "error", err)
 		}
 	}
-	d.suspicion = suspicion{}
+	d.suspicion = suspicion{behind: d.suspicion.behind}
 }
 
 func (d *replicaDriver) markerPath() string { return filepath.Join(d.log.Dir(), disk.SuspectMarker) }
@@ -109,6 +114,18 @@ func (d *replicaDriver) awaitsRewind(a replica.Assignment) bool {
 	defer d.mu.Unlock()
 	s := &d.suspicion
 	s.waiting = false
+	switch id := d.node.opt.ID; {
+	case !slices.Contains(slices.Concat(a.ISR, a.Eligible, a.Restarted), id):
+		s.behind = true
+	case a.Leader == id && s.behind && len(a.ISR) == 1:
+		s.behind = false
+		if check := d.node.opt.GroupCheck; check != nil && check.DefersFsync(d.partition) {
+			s.found = true
+			d.saveSuspicion()
+		}
+	case a.Leader != replica.None && slices.Contains(a.ISR, id):
+		s.behind = false
+	}
 	if a.Leader != d.node.opt.ID {
 		return false
 	}

@@ -3,6 +3,7 @@ package service_test
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"testing"
 	"time"
 
@@ -215,6 +216,44 @@ func TestPowerFailureWithDeferredFsyncRewindsGroups(t *testing.T) {
 			}
 		}
 	}
+}
+
+// The replica outside the ISR has lost nothing, and wins with fewer records than were committed.
+func TestWinnerFromOutsideTheISRRewindsGroups(t *testing.T) {
+	b := startDeferred(t, 3, "quorum")
+	outsider := b.leader(1, flights)%3 + 1
+	b.kill(outsider)
+	b.advance(3 * time.Second)
+	others := slices.DeleteFunc([]service.BrokerID{1, 2, 3}, func(id service.BrokerID) bool { return id == outsider })
+	b.fill(b.leader(others[0], flights), 5)
+	offsets := map[service.Partition]coordinator.OffsetAndMetadata{flights: {Offset: 15}}
+	require.NoError(t, b.awaitErr("a commit", func(done func(error)) {
+		at := b.leader(others[0], service.Partition{Topic: coordinator.GroupsTopic})
+		b.all[at].Coordinator().CommitClassic("ahead", group.ClassicRequest{Generation: -1}, offsets, done)
+	}))
+
+	b.losePower(others...)
+	for id := range service.BrokerID(3) {
+		b.open(id + 1)
+	}
+	require.EqualValues(t, 10, b.writeAnywhere())
+	assert.EqualValues(t, 10, b.commitOf("ahead").Offset)
+}
+
+func TestCleanRestartOfAClusterRewindsNobody(t *testing.T) {
+	b := startDeferred(t, 3, "quorum")
+	b.commitAsKafkaClient("migrated", 42)
+	for id := range service.BrokerID(3) {
+		b.all[id+1].Leave()
+		b.advance(2 * time.Second)
+		b.kill(id + 1)
+	}
+	for id := range service.BrokerID(3) {
+		b.open(id + 1)
+	}
+	require.EqualValues(t, 10, b.writeAnywhere())
+	b.advance(3 * time.Second)
+	assert.EqualValues(t, 42, b.commitOf("migrated").Offset)
 }
 
 func TestFollowerThatLostItsTailRewindsNobody(t *testing.T) {

@@ -11,6 +11,16 @@ import (
 	"logbook/engine/sim"
 )
 
+// In these seeds, the ISR loses more than a replica outside it lacks.
+func TestSwarmRegressionsOfRewinds(t *testing.T) {
+	t.Parallel()
+	for _, seed := range []uint64{993001053, 993001641} {
+		r, err := sim.Run(sim.Plan(sim.SwarmConfig(seed)))
+		require.NoError(t, err)
+		assert.Empty(t, r.Violations, "seed %d", seed)
+	}
+}
+
 func TestNoGroupSkipsReusedOffsets(t *testing.T) {
 	powerFailure := []sim.Step{
 		step(4, "crash", 1), step(4, "crash", 2), step(4, "crash", 3),
