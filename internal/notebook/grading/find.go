@@ -55,7 +55,7 @@ func (a *Assignment) findSubmissions(paths []string) ([]entry, error) {
 			e.student = filepath.Base(e.folder)
 			e.others = a.submissionsIn(e.folder, e.absolute)
 		}
-		if len(paths) == 1 && e.given != path && e.others != nil {
+		if len(paths) == 1 && e.given != path && len(e.others) > 0 {
 			e.note = fmt.Sprintf("took %s for one student's folder, and did not grade %s; for a class, name %s",
 				path, shortList(e.others), filepath.Join(path, "*"))
 		}

@@ -47,3 +47,16 @@ func TestFindSubmissions(t *testing.T) {
 		assert.Equal(t, want, strings.Join(got, " "), args)
 	}
 }
+
+func TestClassOfOneGetsNoNote(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	writeNotebook(t, dir+"/class/ann/hw.ipynb", stubOf("a()"))
+	a, err := Load(writeNotebook(t, dir+"/hw.ipynb", stubOf("a()"), checkOf("a()")))
+	require.NoError(t, err)
+
+	entries, err := a.findSubmissions([]string{dir + "/class"})
+	require.NoError(t, err)
+	require.Len(t, entries, 1)
+	assert.Empty(t, entries[0].note)
+}

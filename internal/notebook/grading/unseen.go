@@ -47,13 +47,17 @@ func (a *Assignment) isTeachers(c ipynb.Cell) bool {
 	})
 }
 
-// quoting matches what makes a line of code a comment, or a block in Markdown.
-var quoting = regexp.MustCompile("(?m)^[ \t>/*`]+")
+var (
+	// quoting matches what makes code a comment, a block in Markdown, or the statements below %%.
+	quoting = regexp.MustCompile("(?m)^[ \t>/*`%]+")
+	// closure matches the start of a function that is a local variable.
+	closure = regexp.MustCompile(`(?m)^(\w+) *:= *func\b`)
+)
 
 // quotesAnswer reports whether some text has an answer to an exercise, and not just its signature.
 func (s *submission) quotesAnswer(text string, x *exercise) bool {
 	var c Cell
-	c.addInParts(quoting.ReplaceAllString(text, ""))
+	c.addInParts(closure.ReplaceAllString(quoting.ReplaceAllString(text, ""), "func $1"))
 	return slices.ContainsFunc(c.Declarations, func(d *Declaration) bool {
 		key := d.Keys[0]
 		head, _, _ := strings.Cut(d.Text, "\n")

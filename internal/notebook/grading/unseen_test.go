@@ -35,6 +35,8 @@ func TestUnseenWork(t *testing.T) {
 		{"cell 1 (code)" + unrun, []string{"[skip-execution]" + answer}, nil},
 		{"cell 1 (code)" + unrun, []string{"%%writefile a.go\n" + answer}, nil},
 		{"cell 1 (code)" + unrun, []string{stub + "\n// func a() int { return 2 }"}, nil},
+		{"cell 2 (code)" + unrun, []string{stub, "%%\n" + answer}, nil},
+		{"cell 2 (code)" + unrun, []string{stub, "%%\na := func() int { return 1 }\nprintln(a())"}, nil},
 		{"graded without the student's own % and ! commands", []string{"%env A 2", answer}, nil},
 	} {
 		dir := t.TempDir()
