@@ -60,6 +60,9 @@ type Options struct {
 	KeepCommitted func(p Partition, lastEpoch int32) bool
 	// GroupCheck, if set, is consulted before a log that may have lost its last records leads.
 	GroupCheck GroupCheck
+	// Crashed says that the broker's last run did not end with Close. A log cannot always tell: a power
+	// failure that takes all of a run's writes leaves it as the run before had closed it.
+	Crashed bool
 	// Machine creates the state machine that runs the replication protocol for one replica. The default is replica.New.
 	Machine func(cfg replica.Config, log replica.Log, highWatermark int64) replica.Machine
 	// Go runs a task asynchronously. The default uses a goroutine; the simulator queues the task instead.

@@ -42,7 +42,7 @@ type GroupCheck interface {
 type suspicion struct {
 	marked  bool // the log has disk.SuspectMarker
 	found   bool // there is evidence that holds however the log was fsynced
-	unclean bool // the log was not closed cleanly
+	unclean bool // the log or its broker was not closed cleanly
 	behind  bool // records may have been committed without this replica since it was last in the ISR
 
 	waiting    bool   // it is to lead once the groups have been rewound
@@ -59,7 +59,7 @@ func (d *replicaDriver) isSuspect() bool {
 
 // assessLog looks for evidence of a loss in a log that has just been opened. d.mu must be held.
 func (d *replicaDriver) assessLog(created bool) {
-	d.suspicion.unclean = !created && !d.log.Recovery().Clean
+	d.suspicion.unclean = !created && (d.node.opt.Crashed || !d.log.Recovery().Clean)
 
 	end, hw := d.log.EndOffset(), d.node.checkpoint.get(d.partition)
 	if end < hw && d.node.opt.GroupCheck != nil {

@@ -218,6 +218,21 @@ func TestPowerFailureWithDeferredFsyncRewindsGroups(t *testing.T) {
 	}
 }
 
+// The log looks as it did after the clean stop.
+func TestPowerFailureThatTakesAWholeRunRewindsGroups(t *testing.T) {
+	for _, kind := range []string{"quorum", "manual"} {
+		b := startDeferred(t, 1, kind)
+		b.copyDisk(1)
+		b.fill(1, 5)
+		b.commitAsKafkaClient("ahead", 15)
+
+		b.losePower(1)
+		b.open(1)
+		require.EqualValues(t, 10, b.writeAnywhere(), kind)
+		assert.EqualValues(t, 10, b.commitOf("ahead").Offset, kind)
+	}
+}
+
 // The replica outside the ISR has lost nothing, and wins with fewer records than were committed.
 func TestWinnerFromOutsideTheISRRewindsGroups(t *testing.T) {
 	b := startDeferred(t, 3, "quorum")

@@ -63,6 +63,7 @@ func Open(cfg Config) (*Service, error) {
 		Observe: cfg.Observe, CatchUpRate: s.catchUpRate, Unsynced: s.flushPolicy, MinISR: s.minISR, LivenessClock: cfg.LivenessClock,
 		Controller: cfg.kind, KeepCommitted: s.keepsCommitted,
 		GroupCheck: &groupCheck{s: s, waiting: map[Partition]coordinator.LogEnd{}},
+		Crashed:    !store.WasClosedCleanly(),
 		Replica: replica.Config{
 			MinInSync: cfg.MinInSync, LagTimeout: cfg.LagTimeout, UnreachableTimeout: cfg.UnreachableTimeout, WriteTimeout: cfg.WriteTimeout,
 			Heartbeat: cfg.HealthEvery, Retry: cfg.HealthEvery / 2, Fenced: s.isFenced,

@@ -11,10 +11,11 @@ import (
 	"logbook/engine/sim"
 )
 
-// In these seeds, the ISR loses more than a replica outside it lacks.
+// In the first two seeds, the ISR loses more than a replica outside it lacks. In the third, a log
+// looks closed cleanly after a power failure.
 func TestSwarmRegressionsOfRewinds(t *testing.T) {
 	t.Parallel()
-	for _, seed := range []uint64{993001053, 993001641} {
+	for _, seed := range []uint64{993001053, 993001641, 995001515} {
 		r, err := sim.Run(sim.Plan(sim.SwarmConfig(seed)))
 		require.NoError(t, err)
 		assert.Empty(t, r.Violations, "seed %d", seed)
