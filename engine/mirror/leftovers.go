@@ -32,7 +32,7 @@ func (t *copyJob) checkLeftovers(ctx context.Context, tc *topicCopy) error {
 	}
 
 	var errs []error
-	for _, group := range t.leftovers[tc.name] {
+	for _, group := range slices.Sorted(maps.Keys(t.leftovers[tc.name])) {
 		if deleted, err := t.deleteCopied(ctx, group, tc.name); deleted || err != nil {
 			errs = append(errs, err)
 			continue
@@ -46,8 +46,7 @@ func (t *copyJob) checkLeftovers(ctx context.Context, tc *topicCopy) error {
 	return errors.Join(errs...)
 }
 
-// deleteCopied deletes a group's offsets in a topic of the target, if a copy stored them all. The
-// end of this copy stores again those that the source still has.
+// deleteCopied deletes a group's leftovers in a topic, if a copy stored all its offsets there.
 func (t *copyJob) deleteCopied(ctx context.Context, group, topic string) (bool, error) {
 	copied, err := t.copiedOffsets(ctx, group)
 	maps.DeleteFunc(copied, func(p stream.Partition, _ bool) bool { return p.Topic != topic })
@@ -55,11 +54,11 @@ func (t *copyJob) deleteCopied(ctx context.Context, group, topic string) (bool, 
 		return false, err
 	}
 
-	if err := t.to.Transport().DeleteOffsets(ctx, group, topic); err != nil {
+	if err := t.to.Transport().Traits().DeleteCopied(ctx, group, t.leftovers[topic][group]); err != nil {
 		return false, fmt.Errorf("deleting the offsets of group %q, which the source no longer has: %w", group, err)
 	}
-	t.warn("group %q no longer has offsets of topic %s in the source, so they were deleted in the target",
-		group, topic)
+	t.warn("group %q no longer has offsets for %d of the partitions of %s in the source, so they were "+
+		"deleted in the target", group, len(t.leftovers[topic][group]), topic)
 	return true, nil
 }
 
@@ -72,9 +71,11 @@ func (t *copyJob) copiedOffsets(ctx context.Context, group string) (map[stream.P
 	return nil, nil
 }
 
-// findLeftovers returns the names of the groups with leftovers, by topic.
-func (t *copyJob) findLeftovers(ctx context.Context) (map[string][]string, error) {
-	found := map[string][]string{}
+// leftovers holds the partitions that have a leftover, by topic and then by group.
+type leftovers map[string]map[string][]stream.Partition
+
+func (t *copyJob) findLeftovers(ctx context.Context) (leftovers, error) {
+	found := leftovers{}
 	source, err := listGroups(ctx, t.from)
 	if err != nil {
 		return found, nil // fetchGroups has reported it
@@ -88,7 +89,7 @@ func (t *copyJob) findLeftovers(ctx context.Context) (map[string][]string, error
 		skipped := t.opt.SkipShareGroups && (source.isShare(name) || target.isShare(name))
 		return skipped || !t.opt.includesGroup(name)
 	})
-	topics := make([][]string, len(names))
+	partitions := make([][]stream.Partition, len(names))
 	err = schedule.Each(len(names), groupConcurrency, func(i int) error {
 		there, err := target.positions(ctx, names[i])
 		if err != nil || len(there) == 0 {
@@ -100,16 +101,19 @@ func (t *copyJob) findLeftovers(ctx context.Context) (map[string][]string, error
 		}
 
 		for p := range there {
-			if _, ok := here[p]; !ok && !slices.Contains(topics[i], p.Topic) {
-				topics[i] = append(topics[i], p.Topic)
+			if _, ok := here[p]; !ok {
+				partitions[i] = append(partitions[i], p)
 			}
 		}
 		return nil
 	})
 
 	for i, group := range names {
-		for _, name := range topics[i] {
-			found[name] = append(found[name], group)
+		for _, p := range partitions[i] {
+			if found[p.Topic] == nil {
+				found[p.Topic] = map[string][]stream.Partition{}
+			}
+			found[p.Topic][group] = append(found[p.Topic][group], p)
 		}
 	}
 	return found, err

@@ -1,6 +1,7 @@
 package mirror_test
 
 import (
+	"context"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -89,6 +90,31 @@ func TestRefreshDeletesTheOffsetsThatItHadCopied(t *testing.T) {
 		assert.Equal(t, want, got)
 	}
 	assert.Empty(t, refresh().Warnings)
+}
+
+func TestInterruptedRefreshKeepsTheOffsetsThatTheSourceHas(t *testing.T) {
+	t.Parallel()
+	kept, expired := stream.Partition{Topic: "a"}, stream.Partition{Topic: "a", ID: 1}
+	ctx, from, to := t.Context(), directory(t), directory(t)
+	h, err := from.Create(ctx, stream.Topic{Name: "a", Partitions: 2})
+	require.NoError(t, err)
+	require.NoError(t, from.SetOffsets(ctx, "g", map[stream.Partition]int64{kept: 0, expired: 0}))
+	_, err = mirror.Copy(ctx, from.Client, to.Client, mirror.Options{})
+	require.NoError(t, err)
+
+	require.NoError(t, from.DeleteGroup(ctx, "g"))
+	require.NoError(t, from.SetOffsets(ctx, "g", map[stream.Partition]int64{kept: 0}))
+	_, err = h.Append(ctx, record.Record{})
+	require.NoError(t, err)
+
+	short, interrupt := context.WithCancel(ctx)
+	defer interrupt()
+	_, err = mirror.Copy(short, from.Client, to.Client, mirror.Options{Copied: func(string, int) { interrupt() }})
+	require.ErrorIs(t, err, context.Canceled)
+
+	got, err := to.Transport().Committed(ctx, "g")
+	require.NoError(t, err)
+	assert.Equal(t, map[stream.Partition]int64{kept: 0}, got)
 }
 
 func TestSkippedGroupKeepsItsOffsetsInTheTarget(t *testing.T) {

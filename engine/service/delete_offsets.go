@@ -21,11 +21,17 @@ func (s *Service) DeleteTopicOffsets(name, topic string, done func(error)) {
 			done(err)
 			return
 		}
-		s.groups.DeleteOffsets(name, partitions, func([]group.ClassicMember, string) bool { return true }, func(results map[Partition]error, err error) {
-			if err == nil && results[partitions[0]] != nil {
-				err = badRequest("group %q has members; stop them before deleting its offsets", name)
-			}
-			done(err)
-		})
+		s.DeleteOffsets(name, partitions, done)
+	})
+}
+
+// DeleteOffsets is like DeleteTopicOffsets for one or more partitions of one topic.
+func (s *Service) DeleteOffsets(name string, partitions []Partition, done func(error)) {
+	isSubscribed := func([]group.ClassicMember, string) bool { return true }
+	s.groups.DeleteOffsets(name, partitions, isSubscribed, func(results map[Partition]error, err error) {
+		if err == nil && results[partitions[0]] != nil {
+			err = badRequest("group %q has members; stop them before deleting its offsets", name)
+		}
+		done(err)
 	})
 }
