@@ -49,6 +49,18 @@ func TestOperatorEndsDocumentedWaits(t *testing.T) {
 	}
 }
 
+func TestOperatorRestartsTheLastISRMemberAfterADiskError(t *testing.T) {
+	t.Parallel()
+	schedule := scenario(1, []sim.Step{step(1, "kill", 2), step(1, "kill", 3), step(5, "full disk", 1)}, "flush")
+	schedule.Config.MinInSync = 1
+
+	r, err := sim.Run(schedule)
+	require.NoError(t, err)
+
+	assert.Empty(t, r.Violations)
+	assert.True(t, strings.Contains(r.Trace, "the operator restarts broker 1"))
+}
+
 func TestLastResortExcusesNoLoss(t *testing.T) {
 	for name, seed := range map[string]uint64{
 		"the last ISR member loses its disk": 12139369,
