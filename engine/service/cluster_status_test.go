@@ -58,9 +58,11 @@ func TestStatusListsALeaderWithTheOnlyCopyCorrupt(t *testing.T) {
 
 func (b *brokers) leaderless() []service.Partition { return b.clusterStatus().Leaderless }
 
-func (b *brokers) clusterStatus() service.ClusterStatus {
+func (b *brokers) clusterStatus() service.ClusterStatus { return b.clusterStatusOn(1) }
+
+func (b *brokers) clusterStatusOn(id service.BrokerID) service.ClusterStatus {
 	status, _ := await(b, "a status", func(done func(service.ClusterStatus, error)) {
-		b.all[1].Cluster(func(status service.ClusterStatus) { done(status, nil) })
+		b.all[id].Cluster(func(status service.ClusterStatus) { done(status, nil) })
 	})
 	return status
 }

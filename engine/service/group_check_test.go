@@ -116,6 +116,7 @@ func TestRestoredLogWaitsForTheCoordinator(t *testing.T) {
 	_, err := b.produce(id, flights, "early")
 	require.Error(t, err)
 	assert.ErrorIs(t, maps.Collect(b.all[id].Replicas())[flights].Problem, node.ErrAwaitsRewind)
+	assert.NotContains(t, b.clusterStatusOn(id).Leaderless, flights, "an operator would try to elect it")
 
 	b.open(coordinator)
 	b.write(id, flights, "new")

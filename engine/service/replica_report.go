@@ -119,7 +119,7 @@ func (s *Service) leaderReports(limit time.Duration, ps []Partition, done func([
 				if err == nil && r[k].Role == replica.Leader {
 					reports[i] = r[k]
 				} else if err == nil {
-					reports[i].Problem = r[k].Problem
+					reports[i].Problem, reports[i].AwaitsRewind = r[k].Problem, r[k].AwaitsRewind
 				}
 			}
 			latch.CountDown(finish)
