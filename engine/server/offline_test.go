@@ -414,7 +414,7 @@ func TestNearlyFullDiskDoesNotCauseRepeatedFailovers(t *testing.T) {
 		d := start(t)
 		for range 6 {
 			d.disks[1].heal()
-			time.Sleep(10 * time.Second)
+			time.Sleep(9 * time.Second) // with the age of the last probe, up to 2 s, still short of 12 s
 			d.disks[1].fill(0)
 			d.changeMetadata()
 			time.Sleep(5 * time.Second)
