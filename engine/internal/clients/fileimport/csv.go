@@ -176,7 +176,7 @@ func (r *csvReader) readRecord() csvRow {
 		r.layout.table = append(r.layout.table, sampleRow{cells: slices.Clone(cells), line: int(row.line)})
 		row.err = r.checkUnits()
 	}
-	if r.opt.Footer != "keep" && !row.ragged && !row.escapedQuote {
+	if r.opt.Footer != "keep" && !r.opt.survey.noTotals && !row.ragged && !row.escapedQuote {
 		row.total = r.totals.judge(cells, r.opt)
 	}
 	return row
@@ -184,14 +184,18 @@ func (r *csvReader) readRecord() csvRow {
 
 // readData returns the cells of the next record, with one for every column, and sets r.row.
 func (r *csvReader) readData() ([]string, error) {
-	for len(r.held) == 0 {
-		if r.row = r.readRecord(); !r.startsFooter(r.row) {
+	for {
+		if len(r.held) == 0 {
+			r.readAhead()
+		}
+		r.row = r.held[0]
+		r.held = slices.Delete(r.held, 0, 1)
+		if r.row.err != nil || r.row.total != surelyTotal {
 			break
 		}
-		r.readFooter(r.row)
-	}
-	if len(r.held) > 0 {
-		r.row, r.held = r.held[0], r.held[1:]
+		if err := r.skip(r.row); err != nil {
+			return nil, err
+		}
 	}
 
 	switch {
@@ -199,8 +203,7 @@ func (r *csvReader) readData() ([]string, error) {
 		return nil, r.row.err
 	case r.row.ragged:
 		return nil, r.widthError(r.row, r.widthAdvice(r.row))
-	}
-	if r.row.total != noTotal && !r.noted.label {
+	case r.row.total != noTotal && !r.noted.label:
 		r.noted.label = true
 		r.opt.notef("line %d is stored, because it is not the sum of the rows above it; remove it and "+
 			"any like it if they are totals: %.60q", r.row.line, strings.Join(r.row.cells, string(r.layout.delimiter)))

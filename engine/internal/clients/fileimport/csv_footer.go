@@ -17,35 +17,24 @@ import (
 // maxFooterRows limits the rows that are held back while they may be a footer.
 const maxFooterRows = 30
 
-func (r *csvReader) startsFooter(row csvRow) bool {
-	isShort := row.err == nil && len(row.cells) < len(r.columns) && !row.escapedQuote
-	return row.total >= maybeTotal || (isShort && r.records > 0)
-}
-
-// readFooter reads on from a row that may start the footer. It leaves in r.held the records that
-// it read, and any error or the end of the input.
-func (r *csvReader) readFooter(first csvRow) {
-	row := first
-	for row.err == nil && len(r.held) < maxFooterRows &&
+// readAhead puts the next row into r.held. If that may start the footer, it reads on to the next
+// record or error. A footer that does reach the end of the input is refused or left out.
+func (r *csvReader) readAhead() {
+	row := r.readRecord()
+	isShort := len(row.cells) < len(r.columns) && !row.escapedQuote && r.records > 0
+	mayBeFooter := isShort || row.total >= maybeTotal
+	for mayBeFooter && row.err == nil && len(r.held) < maxFooterRows &&
 		(row.total >= maybeTotal || row.ragged || countFilled(row.cells[1:]) == 0) {
 		row.cells = slices.Clone(row.cells)
 		r.held = append(r.held, row)
 		row = r.readRecord()
 	}
-	if row.err == io.EOF {
-		r.held = []csvRow{{err: cmp.Or(r.skip(first), io.EOF)}}
-		return
-	}
 
-	r.held = append(r.held, row)
-	for i, row := range r.held {
-		if row.total == surelyTotal {
-			r.held[i].err = r.skip(row)
-		}
+	if row.err == io.EOF && len(r.held) > 0 {
+		row.err = cmp.Or(r.skip(r.held[0]), io.EOF)
+		r.held = nil
 	}
-	r.held = slices.DeleteFunc(r.held, func(row csvRow) bool {
-		return row.total == surelyTotal && row.err == nil
-	})
+	r.held = append(r.held, row)
 }
 
 // skip returns an error unless a total row, or the footer that a row starts, may be left out.
@@ -85,15 +74,14 @@ const (
 
 const (
 	maxHeldBytes = 4 << 20 // of the records that are kept to be added up
-	maxLabels    = 10_000
-	maxVotes     = 20 // settle a label for the rest of the input
+	maxVotes     = 20      // settle a label for the rest of the input
 )
 
 // totals recognizes total rows: those with the sum of the records above them. A label is not
 // enough, since "Total" could be a company, a film or one of several categories.
 type totals struct {
 	above       []summand
-	read, spent int           // the bytes of all records, and the cells that were added up
+	read, spent int           // the bytes of all records, and the work of adding them up
 	votes       map[label]int // 2 for each sum, 1 for each copy of one record, -2 for neither
 	last        verdict
 }
@@ -104,11 +92,11 @@ type summand struct {
 	isFirst bool // of the table, or after a total
 }
 
-// label is a cell that starts or ends with one of totalWords. The zero value stands for none.
+// label stands for the cells in a column that start or end with one of totalWords.
 type label struct {
-	column int
-	text   string
-	isBare bool // it has no other word, apart from "Grand"
+	column   int    // from 1, or 0 for no label
+	bare     string // the cell, if it has no other word than "Grand"
+	hasWords bool   // other cells of the row have text
 }
 
 // judge gives its verdict on the next row, which is not blank.
@@ -119,18 +107,17 @@ func (t *totals) judge(cells []string, opt *Options) verdict {
 	case len(cells) == 1:
 	case previous >= maybeTotal && slices.ContainsFunc(cells, averageLabel.MatchString):
 		t.last = previous
-	case l.text != "" || (countFilled(cells[:1]) == 0 && len(t.above) > 2 && previous != surelyTotal):
+	case l.column > 0 || (countFilled(cells[:1]) == 0 && len(t.above) > 2 && previous != surelyTotal):
 		t.last = t.weigh(cells, l, opt)
 	}
 	if t.last == surelyTotal {
 		return t.last
 	}
 
-	isFirst := t.read == 0 || previous != noTotal
 	for _, cell := range cells {
 		t.read += 16 + len(cell)
 	}
-	t.above = append(t.above, summand{slices.Clone(cells), t.read, isFirst})
+	t.above = append(t.above, summand{slices.Clone(cells), t.read, t.above == nil || previous != noTotal})
 	for t.read-t.above[0].end > maxHeldBytes {
 		t.above = t.above[1:]
 	}
@@ -143,46 +130,36 @@ func (t *totals) weigh(cells []string, l label, opt *Options) verdict {
 	for i, cell := range cells {
 		if isFormattedNumber(cell) {
 			figures = append(figures, i)
-		} else if !isEmpty(cell) && findLabel(cells[i:i+1]).text == "" {
-			words = append(words, i)
+		} else if !isEmpty(cell) && findLabel(cells[i:i+1]).column == 0 {
+			words, l.hasWords = append(words, i), true
 		}
 	}
 
-	// A new name, such as Total Recall, is in doubt if those before it in its column were no totals.
-	others := label{column: l.column, isBare: l.isBare}
-	votes, parts := t.votes[l], 0
-	if words != nil {
-		votes = cmp.Or(votes, min(t.votes[others], 0))
-	}
-	isPlain, isLong := words == nil && votes >= 0, t.read > maxHeldBytes
+	votes, parts, needed := t.votes[l], 0, (len(figures)+1)/2
+	isBare, isPlain, isLong := l.bare != "", !l.hasWords && votes >= 0, t.read > maxHeldBytes
 	isSparse := isPlain && slices.ContainsFunc(cells, isEmpty)
-	isUnchecked := l.isBare && isSparse && (figures == nil || isLong)
 	switch {
-	case l.text == "" && words == nil && t.countParts(cells, figures, nil, len(figures), opt) > 1:
+	case l.column == 0 && !l.hasWords && t.countParts(cells, figures, nil, len(figures), opt) > 1,
+		isBare && isSparse && (figures == nil || isLong), isBare && votes >= maxVotes:
 		return surelyTotal
-	case l.text == "":
+	case l.column == 0:
 		return noTotal
-	case -maxVotes < votes && votes < maxVotes:
-		needed := (len(figures) + 1) / 2
-		if l.isBare || isPlain {
-			needed = 1
-		}
-		// The parts share the row's words, such as its region, but the last ones may be like "all".
-		for n := len(words); n >= 0 && parts < 2; n-- {
-			parts = max(parts, t.countParts(cells, figures, words[:n], needed, opt))
-		}
-		if vote := cmp.Or(min(parts, 2), -2); len(t.votes) < maxLabels && !isUnchecked {
-			l.text = strings.Clone(l.text)
-			t.votes[l], t.votes[others] = votes+vote, t.votes[others]+vote
-		}
+	case isBare || isPlain:
+		needed = 1
 	}
 
+	// The parts share the row's words, such as its region, but the last ones may be like "all".
+	for n := len(words); n >= 0 && parts < 2 && votes > -maxVotes; n-- {
+		parts = max(parts, t.countParts(cells, figures, words[:n], needed, opt))
+	}
+	t.votes[l] += cmp.Or(min(parts, 2), -2)
+
 	switch {
-	case parts > 1 && votes >= -2, parts == 1 && (votes > 0 || isPlain), votes > 2, isUnchecked:
+	case parts > 1 && votes >= -2, parts == 1 && (votes > 0 || isPlain), isBare && votes > 2:
 		return surelyTotal
-	case l.isBare && isPlain && (isSparse || isLong):
+	case isBare && isPlain && (isSparse || isLong):
 		return maybeTotal
-	case l.isBare || isSparse || parts > 0 || votes < 0:
+	case isBare || isSparse || parts > 0 || votes < 0:
 		return onlyLabel
 	}
 	return noTotal
@@ -193,7 +170,7 @@ func (t *totals) weigh(cells []string, l label, opt *Options) verdict {
 func (t *totals) countParts(cells []string, figures, words []int, needed int, opt *Options) int {
 	sums, n := make([]float64, len(cells)), 0
 	for _, s := range slices.Backward(t.above) {
-		if figures == nil || t.spent > (t.read+maxHeldBytes)/4 { // the work stays linear in the input
+		if figures == nil || t.spent > t.read+maxHeldBytes { // the work stays linear in the input
 			break
 		}
 		t.spent++
@@ -207,7 +184,7 @@ func (t *totals) countParts(cells []string, figures, words []int, needed int, op
 		if !s.isFirst {
 			continue
 		}
-		if n == 0 && findLabel(s.cells).text == "" {
+		if n == 0 && findLabel(s.cells).column == 0 {
 			break // the last group has no part
 		}
 
@@ -239,7 +216,7 @@ func parseFigure(cell string, opt *Options) (value, unit float64) {
 	if opt.Numbers == "comma" || strings.Contains(fraction, ",") || decimalComma.MatchString(s) {
 		whole, fraction, _ = strings.CutLast(s, ",")
 	}
-	value, _ = strconv.ParseFloat("0"+separators.Replace(whole)+"."+fraction, 64)
+	value, _ = strconv.ParseFloat("0"+strings.Join(strings.FieldsFunc(whole, isDigitSeparator), "")+"."+fraction, 64)
 	if strings.ContainsAny(cell, "-−(") {
 		value = -value
 	}
@@ -248,7 +225,6 @@ func parseFigure(cell string, opt *Options) (value, unit float64) {
 
 var (
 	decimalComma = regexp.MustCompile(`,\d\d?$`)
-	separators   = strings.NewReplacer(",", "", ".", "", "'", "", "’", "", " ", "", "\u00a0", "", "\u202f", "")
 	averageLabel = regexp.MustCompile(`^(?i: *(average|mean)[ :]*)$`)
 )
 
@@ -270,14 +246,18 @@ func isTotalWord(s string) bool {
 // findLabel returns the first bare label of a row, or else the last of the others.
 func findLabel(cells []string) (l label) {
 	for i, cell := range cells {
-		if l.isBare || cell == "" || isDigit(cell[0]) && isDigit(cell[len(cell)-1]) {
+		if cell == "" || isDigit(cell[0]) && isDigit(cell[len(cell)-1]) {
 			continue
 		}
 		s := strings.TrimFunc(cell, isSign)
 		first, rest, _ := strings.Cut(s, " ")
 		last := s[strings.LastIndexByte(s, ' ')+1:]
-		if s != "" && (isTotalWord(first) || rest != "" && isTotalWord(last)) {
-			l = label{i, s, rest == "" || (rest == last && strings.EqualFold(first, "grand"))}
+		switch {
+		case s == "" || !isTotalWord(last) && (rest == "" || !isTotalWord(first)):
+		case rest == "" || rest == last && strings.EqualFold(first, "grand"):
+			return label{column: i + 1, bare: s}
+		default:
+			l.column = i + 1
 		}
 	}
 	return l

@@ -207,3 +207,24 @@ func TestUndetectedTotalGetsANote(t *testing.T) {
 		assert.Equal(t, want, strings.Contains(notes, "line 2 is stored"), notes)
 	}
 }
+
+func TestFooterIsQuotedFromItsFirstRow(t *testing.T) {
+	_, _, err := readFile(t, "a,n\nx,1\ny,2\nTotal,3\nAverage,1.5\n", Options{})
+	assert.ErrorContains(t, err, `line 4: "Total,3" looks like`)
+}
+
+func TestNameAmongSubtotalsIsKept(t *testing.T) {
+	text := "name,n\n"
+	for i := range 2 * maxVotes {
+		text += fmt.Sprintf("a,%d\nb,5\nGroup %d total,%d\n", i+1, i, i+6)
+	}
+
+	got, _, err := readFile(t, text+"Total Recall,1000000\n", Options{Footer: "skip"})
+	require.NoError(t, err)
+	assert.Len(t, got, 4*maxVotes+1)
+}
+
+func TestTotalBeyondThePipesSample(t *testing.T) {
+	text := "a,n\n" + strings.Repeat("x,2\n", 2*sampleLines) + fmt.Sprintf("Total,%d\n", 4*sampleLines)
+	checkCSV(t, map[string]csvCase{"total": {text: text, err: "looks like a total row"}})
+}

@@ -20,6 +20,7 @@ type survey struct {
 	orders      []order       // the orders of day, month and year that fit every date; nil if no date needed one
 	backslashes bool          // quotes in CSV are escaped with a backslash
 	votes       map[label]int // of all total rows, which settle the first ones
+	noTotals    bool          // no row of the whole input is a total, or has the label of one
 	notes       []string
 }
 
@@ -146,6 +147,7 @@ func (s *surveyor) surveyCSV() error {
 		s.notef("the file is read as CSV with the one column %.40q; to store every line as it is, set %s to lines", r.columns[0].name, s.opt.name("Format"))
 	}
 	s.records = r.records
+	s.opt.survey.noTotals = err == nil && !s.partial && !r.noted.label && !r.noted.total
 	s.chooseTypes(r)
 	if err == nil && s.opt.Time != "" && s.opt.TimeFormat == "" {
 		return s.surveyDates()
