@@ -2,6 +2,7 @@ package fileimport
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
@@ -14,7 +15,7 @@ type jsonReader struct {
 	opt     *Options
 	text    *TextChecker
 	count   int64
-	first   []byte
+	last    []byte
 }
 
 func newJSONReader(in io.Reader, opt *Options) *jsonReader {
@@ -38,11 +39,9 @@ func (r *jsonReader) next() (Row, error) {
 	if r.scanner.arrays > 1 && value[0] != '{' {
 		return row, fmt.Errorf("line %d: found a second top-level array; to store each array as one record, use %s", row.Line, r.opt.spell("Format", JSONLines))
 	}
-	row.Record.Value = compact(value)
+	_ = (*jsontext.Value)(&row.Record.Value).Compact() // the scanner has checked the syntax
 	r.count++
-	if r.count == 1 {
-		r.first = row.Record.Value
-	}
+	r.last = row.Record.Value
 	return row, nil
 }
 
@@ -63,27 +62,13 @@ func (r *jsonReader) explain(err error) error {
 	return fmt.Errorf("%w; correct the JSON or, %s", err, r.opt.linesAdvice())
 }
 
-// compact removes the white space from valid JSON in place. json.Compact would validate it a second time.
-func compact(data []byte) []byte {
-	out := data[:0]
-	for at := 0; at < len(data); at++ {
-		if c := data[at]; c == '"' {
-			end := skipString(data, at)
-			out, at = append(out, data[at:end+1]...), end
-		} else if c > ' ' {
-			out = append(out, c)
-		}
-	}
-	return out
-}
-
 // noteWrappedArray warns if the whole input became one record that contains an array of objects. The user probably
 // wanted a record per element.
 func (r *jsonReader) noteWrappedArray() {
-	if bytes.HasPrefix(r.first, []byte("[{")) {
+	if bytes.HasPrefix(r.last, []byte("[{")) {
 		r.opt.notef("the input is one array and becomes one record; for a record per element, set %s to documents", r.opt.name("Format"))
 	}
-	if advice := unwrapAdvice(r.first); advice != "" {
+	if advice := unwrapAdvice(r.last); advice != "" {
 		r.opt.notef("the input is one document and becomes one record; %s", advice)
 	}
 }

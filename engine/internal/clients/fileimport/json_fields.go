@@ -2,7 +2,7 @@ package fileimport
 
 import (
 	"bytes"
-	"encoding/json"
+	"encoding/json/jsontext"
 	"fmt"
 	"iter"
 	"strings"
@@ -32,7 +32,11 @@ func skipValue(data []byte, at int) int {
 	for depth := 0; ; at++ {
 		switch data[at] {
 		case '"':
-			at = skipString(data, at)
+			for at++; data[at] != '"'; at++ {
+				if data[at] == '\\' {
+					at++
+				}
+			}
 		case '{', '[':
 			depth++
 		case '}', ']':
@@ -48,16 +52,6 @@ func skipValue(data []byte, at int) int {
 	}
 }
 
-// skipString returns the index of the quote that closes the string at data[at].
-func skipString(data []byte, at int) int {
-	for at++; data[at] != '"'; at++ {
-		if data[at] == '\\' {
-			at++
-		}
-	}
-	return at
-}
-
 // valueText returns the content of a valid JSON string, nil for null, and any other value unchanged.
 func valueText(value []byte) []byte {
 	switch {
@@ -68,9 +62,8 @@ func valueText(value []byte) []byte {
 	case bytes.IndexByte(value, '\\') < 0:
 		return value[1 : len(value)-1]
 	}
-	var s string
-	_ = json.Unmarshal(value, &s) // value is known to be valid JSON
-	return []byte(s)
+	text, _ := jsontext.AppendUnquote(nil, value) // it replaces what is not valid UTF-8
+	return text
 }
 
 // findField looks up a field of a JSON object and returns its raw value, or nil. If no name matches exactly, it

@@ -37,3 +37,16 @@ func TestRefusalsOfJSONNameTheCause(t *testing.T) {
 		assert.Equal(t, "{} "+line, values(records))
 	}
 }
+
+func TestMistakesInJSONHaveTheirLine(t *testing.T) {
+	many := strings.Repeat("{\"a\":\n1},\n", 1000)
+	for text, want := range map[string]string{
+		"[\n1,\n2\n":                "line 3: the array has no closing ]",
+		"[\n1,\n{\"a\":\n":          "line 3: the JSON document has no end",
+		"[" + many + "{\"a\":\nx}]": `line 2002: the input is not JSON at "x`,
+		"[" + many + "\"\xfc\"]":    "line 2001: the text is not UTF-8",
+	} {
+		_, err := readAll(text, Options{Format: Documents})
+		assert.ErrorContains(t, err, want)
+	}
+}
