@@ -3,6 +3,7 @@ package fileimport
 import (
 	"encoding/csv"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -85,10 +86,8 @@ func (o *Options) linesAdvice() string {
 
 // explain adds to a parse error that the format may have been guessed wrongly.
 func (o *Options) explain(err error) error {
-	if !o.survey.guessed || o.Format == Lines || o.usesFields() || isInterruption(err) {
-		return err
-	}
-	if strings.Contains(err.Error(), o.linesAdvice()) {
+	mayBeText := o.survey.guessed && o.Format != Lines && !o.usesFields()
+	if !mayBeText || err == io.EOF || isInterruption(err) || strings.Contains(err.Error(), o.linesAdvice()) {
 		return err
 	}
 	return fmt.Errorf("%w; if the file is plain text, use %s", err, o.spell("Format", Lines))

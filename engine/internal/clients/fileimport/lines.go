@@ -31,8 +31,6 @@ func newLineScanner(in *bufio.Reader, lines int) (*lineScanner, []byte, error) {
 	return &lineScanner{in: bufio.NewReaderSize(all, bufferSize)}, sample, nil
 }
 
-var errLongLine = fmt.Errorf("the line has more than %d bytes, the limit for one record", MaxBytes)
-
 // next returns the next line without its ending. The bytes are valid until the next call.
 func (s *lineScanner) next() ([]byte, error) {
 	line, err := s.in.ReadSlice('\n')
@@ -46,7 +44,7 @@ func (s *lineScanner) next() ([]byte, error) {
 	}
 	switch {
 	case len(line) > MaxBytes:
-		return nil, fmt.Errorf("line %d: %w", s.line+1, errLongLine)
+		return nil, fmt.Errorf("line %d: the line has more than %d bytes, the limit for one record", s.line+1, MaxBytes)
 	case err == io.EOF && len(line) == 0:
 		return nil, io.EOF
 	case err != nil && err != io.EOF:

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"time"
 	"unicode"
-	"unicode/utf8"
 )
 
 // namedDate is a timestamp with a month's name, as it is written. Its day may not exist.
@@ -51,12 +50,10 @@ func isTimeSlot(s, plain, zone string) bool {
 
 // plainPunctuation replaces typographic spaces, dashes and apostrophes, and drops invisible marks.
 func plainPunctuation(s string) string {
-	for i := range len(s) {
-		if s[i] < ' ' || s[i] >= utf8.RuneSelf {
-			return strings.TrimSpace(strings.Map(plainRune, s))
-		}
+	if !strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r > unicode.MaxASCII }) {
+		return s
 	}
-	return s
+	return strings.TrimSpace(strings.Map(plainRune, s))
 }
 
 func plainRune(r rune) rune {
@@ -283,11 +280,7 @@ func (sc *dateScanner) scanFraction() (fraction time.Duration) {
 		return 0
 	}
 
-	unit := time.Second
-	for i := range len(digits) {
-		unit /= 10
-		fraction += time.Duration(digits[i]-'0') * unit
-	}
+	fraction, _ = time.ParseDuration("." + digits + "s")
 	sc.rest = sc.rest[1+len(digits):]
 	return fraction
 }
@@ -296,14 +289,11 @@ func (sc *dateScanner) scanFraction() (fraction time.Duration) {
 func (sc *dateScanner) scanMeridiem() byte {
 	next := dateScanner{rest: sc.rest}
 	next.skip(" ")
-	if next.rest == "" {
-		return 0
-	}
-	half := toLower(next.rest[0])
-	if half != 'a' && half != 'p' {
+	if strings.IndexAny(next.rest, "aApP") != 0 {
 		return 0
 	}
 
+	half := toLower(next.rest[0])
 	next.rest = next.rest[1:]
 	next.skip(". ")
 	if !strings.EqualFold(next.peekWord(), "m") {
@@ -322,20 +312,13 @@ var (
 // scanName reads one of the names, or at least three of its letters, and returns its index or -1.
 func (sc *dateScanner) scanName(names []string) int {
 	word := sc.peekWord()
-	if len(word) < 3 {
-		return -1
+	i := slices.IndexFunc(names, func(name string) bool {
+		return 3 <= len(word) && len(word) <= len(name) && strings.EqualFold(word, name[:len(word)])
+	})
+	if i >= 0 {
+		sc.rest = sc.rest[len(word):]
 	}
-
-	for i, name := range names {
-		if name[0] != toLower(word[0]) || len(word) > len(name) {
-			continue
-		}
-		if strings.EqualFold(word, name[:len(word)]) {
-			sc.rest = sc.rest[len(word):]
-			return i
-		}
-	}
-	return -1
+	return i
 }
 
 // skipWeekday does not compare the weekday with the date, and neither does package time.
@@ -349,16 +332,12 @@ func (sc *dateScanner) skipWeekday() {
 }
 
 func (sc *dateScanner) skipOrdinal() bool {
-	if len(sc.rest) < 2 || !isLetter(sc.rest[0]) {
+	isSuffix := func(s string) bool { return strings.EqualFold(sc.rest[:2], s) }
+	if len(sc.rest) < 2 || !slices.ContainsFunc([]string{"st", "nd", "rd", "th"}, isSuffix) {
 		return false
 	}
-	for _, suffix := range [...]string{"st", "nd", "rd", "th"} {
-		if strings.EqualFold(sc.rest[:2], suffix) {
-			sc.rest = sc.rest[2:]
-			return true
-		}
-	}
-	return false
+	sc.rest = sc.rest[2:]
+	return true
 }
 
 // skipWord skips a whole word in any letter case, and the spaces after it.
@@ -379,11 +358,8 @@ func (sc *dateScanner) skip(set string) string {
 }
 
 func (sc *dateScanner) peekWord() string {
-	n := 0
-	for n < len(sc.rest) && isLetter(sc.rest[n]) {
-		n++
-	}
-	return sc.rest[:n]
+	after := strings.TrimLeftFunc(sc.rest, func(r rune) bool { return r <= unicode.MaxASCII && isLetter(byte(r)) })
+	return strings.TrimSuffix(sc.rest, after)
 }
 
 // scanNumber returns the value of the next digits, which may overflow, and their count.

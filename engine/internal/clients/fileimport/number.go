@@ -77,11 +77,8 @@ func isExponent(s string) bool {
 		return false
 	}
 
-	digits := s[1:]
-	if digits[0] == '+' || digits[0] == '-' {
-		digits = digits[1:]
-	}
-	return digits != "" && countDigits(digits) == len(digits)
+	digits := strings.TrimLeft(s[1:], "+-")
+	return digits != "" && len(s)-len(digits) <= len("e+") && countDigits(digits) == len(digits)
 }
 
 // mayBeThousands reports whether a cell is like 246.601, and not like 0.601, 2466.601 or 246.6.

@@ -59,12 +59,10 @@ func (o *Options) Validate() error {
 		return fmt.Errorf("%s is %q; convert the file with iconv, or use %s", o.name("Charset"), o.Charset, charsets)
 	case o.Format == File && o.Charset != "":
 		return fmt.Errorf("a file that is stored as one record is not converted; omit %s", o.name("Charset"))
-	case o.Format == Lines && o.Key+o.Time != "":
-		return fmt.Errorf("lines of text have no fields to take a key or timestamp from; omit %s and %s", o.name("Key"), o.name("Time"))
 	case o.Format != "" && !slices.Contains(Formats, o.Format):
 		return fmt.Errorf("%s is %q; use one of %s", o.name("Format"), o.Format, strings.Join(Formats, ", "))
-	case o.Format == File && o.Key+o.Time != "":
-		return fmt.Errorf("a file that is stored as one record has no fields to take a key or timestamp from; omit %s and %s", o.name("Key"), o.name("Time"))
+	case (o.Format == Lines || o.Format == File) && o.Key+o.Time != "":
+		return fmt.Errorf("the format %q has no fields to take a key or timestamp from; omit %s and %s", o.Format, o.name("Key"), o.name("Time"))
 	case o.Format != "" && o.Format != CSV && o.usesCSV():
 		return fmt.Errorf("the options %s, %s, %s, %s, %s, %s and %s apply only to CSV", o.name("Footer"),
 			o.name("Delimiter"), o.name("HeaderLine"), o.name("Columns"), o.name("Numbers"), o.name("Types"), o.name("NoQuotes"))
@@ -86,16 +84,10 @@ func (o *Options) Validate() error {
 	return nil
 }
 
+var typeNames = map[string]string{textType: textType, "string": textType, numberType: numberType}
+
 // parseType returns textType or numberType, or "" if name is not a type.
-func parseType(name string) string {
-	switch strings.ToLower(strings.TrimSpace(name)) {
-	case textType, "string":
-		return textType
-	case numberType:
-		return numberType
-	}
-	return ""
-}
+func parseType(name string) string { return typeNames[strings.ToLower(strings.TrimSpace(name))] }
 
 func (o *Options) usesCSV() bool {
 	return o.Delimiter+o.Numbers+o.Footer != "" || o.HeaderLine != 0 || len(o.Columns)+len(o.Types) > 0 || o.NoQuotes

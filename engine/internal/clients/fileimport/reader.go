@@ -93,9 +93,6 @@ func readWhole(in io.Reader) func() (Row, error) {
 // the caller must stop reading. Parse errors include the line number.
 func (r *Reader) Next() (Row, error) {
 	row, err := r.next()
-	if err == io.EOF {
-		return Row{}, err
-	}
 	if err != nil {
 		return Row{}, r.opt.explain(err)
 	}

@@ -1,7 +1,6 @@
 package fileimport
 
 import (
-	"bytes"
 	"fmt"
 	"regexp"
 	"strconv"
@@ -40,15 +39,12 @@ var offsetText = regexp.MustCompile(`^([-+](?:0\d|1[0-4])(?::?[0-5]\d)?)(?: [-+]
 // readZone returns the argument of inZone for a text that holds nothing but a zone. An offset
 // overrides a name beside it.
 func readZone(text string) (zone string, ok bool) {
-	if text == "" {
-		return "", true
-	}
 	if strings.EqualFold(text, "Z") {
 		return "UTC", true
 	}
 
 	if strings.Contains(text, "/") && text == strings.ToUpper(text) {
-		text = titleCase(text)
+		text = initials.ReplaceAllStringFunc(strings.ToLower(text), strings.ToUpper)
 	}
 	for _, spelling := range [...]string{text, strings.ToUpper(text)} {
 		rest, name := cutZone(spelling)
@@ -62,19 +58,8 @@ func readZone(text string) (zone string, ok bool) {
 	return "", false
 }
 
-// titleCase restores most names that Oracle writes in capitals, such as AMERICA/NEW_YORK.
-func titleCase(name string) string {
-	title := []byte(strings.ToLower(name))
-	for i, c := range title {
-		if isLetter(c) && (i == 0 || !isLetter(title[i-1])) {
-			title[i] = c - 'a' + 'A'
-		}
-	}
-	if bytes.HasPrefix(title, []byte("Us/")) {
-		title[1] = 'S'
-	}
-	return string(title)
-}
+// initials matches the capitals of most names that Oracle writes like AMERICA/NEW_YORK.
+var initials = regexp.MustCompile(`^us/.|(^|[^a-z])[a-z]`)
 
 var literalOffset = regexp.MustCompile(`(:04|:05|[.,][09]+)( ?)[-+]\d\d(:?)\d\d$`)
 
