@@ -51,7 +51,10 @@ func TestFirstAdviceLoadsTheFile(t *testing.T) {
 		want    = `{"a":"x","b":1.5,"c":3} {"a":"y","b":2.5,"c":4}`
 		unnamed = `{"a":"x","b":1.5,"column_3":3} {"a":"y","b":2.5,"column_3":4}`
 	)
-	noNames := strings.NewReplacer(`"a"`, `"column_1"`, `"b"`, `"column_2"`, `"c"`, `"column_3"`).Replace(want)
+	rename := func(a, b, c string) string {
+		return strings.NewReplacer(`"a"`, strconv.Quote(a), `"b"`, strconv.Quote(b), `"c"`, strconv.Quote(c)).Replace(want)
+	}
+	named, noNames := rename("item", "price", "qty"), rename("column_1", "column_2", "column_3")
 
 	for name, c := range map[string]struct{ text, want string }{
 		"units":                {"a,b,c\nname,kg,m\n" + rows, want},
@@ -67,7 +70,26 @@ func TestFirstAdviceLoadsTheFile(t *testing.T) {
 			"a,b,c\n,kg,m\n1,pending,pending\n2,5,5\n3,5,5\n",
 			`{"a":1,"b":"pending","c":"pending"} {"a":2,"b":"5","c":"5"} {"a":3,"b":"5","c":"5"}`,
 		},
-		"merged heading":   {"a,b,\nname,low,high\n" + rows, unnamed},
+		"merged heading": {"a,b,\nname,kg,m\n" + rows, unnamed},
+		"spanning names": {
+			"a,b,,d,\nname,low,high,low,high\nx,5,6,7,8\n", `{"a":"x","b":5,"column_3":6,"d":7,"column_5":8}`,
+		},
+		"units of phrases": {"a,b c,d e\nname,kWh,m/s\n" + rows, rename("a", "b c", "d e")},
+		"types":            {"a,b,c\nstring,float,integer\n" + rows, want},
+		"wide title":       {"Sales report,North,May\nitem,price,qty\n" + rows, named},
+		"title with a gap": {"Report,,May\nitem,price,qty\n" + rows, named},
+		"title with a key": {"Region:,North,May\nid,price,qty\n" + rows, rename("id", "price", "qty")},
+		"title and a year": {"Report,May,2024\na,b,c\n" + rows, want},
+		"title and a date": {"Printed,2024-05-31,page 1\n\na,b,c\n" + rows, want},
+		"years":            {"a,2023,2024\n" + rows, rename("a", "2023", "2024")},
+		"one year":         {"a,b,1990\n" + rows, rename("a", "b", "1990")},
+		"dates":            {"a,1/22/20,1/23/20\n" + rows, rename("a", "1/22/20", "1/23/20")},
+		"years, thousands": {"a,2024\nx,1234\ny,5678\n", `{"a":"x","2024":1234} {"a":"y","2024":5678}`},
+		"cross table":      {",1,2\n" + rows, rename("_index", "1", "2")},
+		"years as records": {"x,1984\ny,1990\n", `{"column_1":"x","column_2":1984} {"column_1":"y","column_2":1990}`},
+		"a year by chance": {
+			"x,2000,3\ny,15,4\n", `{"column_1":"x","column_2":2000,"column_3":3} {"column_1":"y","column_2":15,"column_3":4}`,
+		},
 		"empty last cells": {"a,b,c,,\nname,kg,m,,\nx,1.5,3,,\ny,2.5,4,,\n", want},
 		"narrow title":     {"Report,May\na,b,c\n" + rows, want},
 		"missing name":     {"a,b\n" + rows, unnamed},
@@ -101,5 +123,19 @@ func TestFirstAdviceLoadsTheFile(t *testing.T) {
 			require.NoError(t, again, err)
 			assert.Equal(t, c.want, values(got), err)
 		})
+	}
+}
+
+// Nothing in these files tells the readings apart, so the error has to show what each one means.
+func TestDoubtfulFirstRowGetsBothReadings(t *testing.T) {
+	for text, want := range map[string]string{
+		"Sales,North\nitem,qty\nx,5\ny,6\n": `line 2: "item,qty" has words where the rows below have numbers; ` +
+			"if it holds units, load this input alone, with --header-line 2 --columns Sales,North; " +
+			"if it is the header below a title, use --header-line 2; ",
+		"size,1,2\nx,5,6\n": "if the file has no header, name its columns, as in " +
+			"--columns column_1,column_2,column_3; if this is the header, use --header-line 1",
+	} {
+		_, _, err := readFile(t, text, Options{Format: CSV, Names: flagNames})
+		assert.ErrorContains(t, err, want)
 	}
 }

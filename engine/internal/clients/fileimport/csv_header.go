@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// findHeader returns the index of the CSV header row. It skips titles, which are rows with text only in the first
-// cell. It also skips a preamble such as "Exported,2024-01-31" if a blank line separates it from a wider table.
+// findHeader returns the index of the CSV header row, or -1. It skips titles, which are rows with text only in the
+// first cell. It also skips a preamble such as "Exported,2024-01-31" if a blank line separates it from a wider table.
 func findHeader(rows []sampleRow) int {
 	width := 2 // a preamble may be wider, as a balance and its currency are, if the table shows its names
 	for i, row := range rows[:min(len(rows), len(rows)/2+1)] {
@@ -16,13 +16,7 @@ func findHeader(rows []sampleRow) int {
 		}
 		width = max(width, countFilled(row.cells))
 	}
-
-	for i, row := range rows {
-		if countFilled(row.cells[1:]) > 0 {
-			return i
-		}
-	}
-	return len(rows)
+	return slices.IndexFunc(rows, func(row sampleRow) bool { return countFilled(row.cells[1:]) > 0 })
 }
 
 // isColumn reports whether the rows down to a supposed header are more likely the values of a single column than titles.
@@ -63,8 +57,7 @@ func (l *csvLayout) checkPreamble(opt *Options) error {
 	if i < 0 || opt.HeaderLine > 0 || len(opt.Columns) > 0 {
 		return nil
 	}
-	isHeader := !slices.Equal(rows[i].cells, l.table[0].cells) &&
-		!slices.ContainsFunc(rows[i].cells, isValue) && namesValues(l.table[i+1:])
+	isHeader := !slices.Equal(rows[i].cells, l.table[0].cells) && startsTable(l.table[i+1:])
 	if !isHeader && (i > 0 || l.width > 1) {
 		return nil
 	}
@@ -96,9 +89,22 @@ func (r *csvReader) checkHeader() error {
 	if above > 0 { // a title does not show the delimiter
 		options += r.opt.and() + r.opt.spell("Delimiter", string(r.layout.delimiter))
 	}
-	return fmt.Errorf("line %d: expected a header, but %.40q looks like data; if the file has no "+
-		"header, name its columns, as in %s; if this is the header, use %s", r.rows.start,
-		strings.TrimSpace(r.header[at]), options, r.opt.spell("HeaderLine", r.rows.start))
+	readings := []string{
+		"if the file has no header, name its columns, as in " + options,
+		"if this is the header, use " + r.opt.spell("HeaderLine", r.headerLine),
+	}
+	if table := r.layout.table; len(table) > 2 && startsTable(table[1:]) && countFilled(table[1].cells) >= countFilled(r.header) {
+		readings = slices.Insert(readings, 0, "if this is a title, use "+r.opt.spell("HeaderLine", table[1].line))
+	} else if findValue(table) < 0 || r.header[0] == "" && countInColumn(table, 0)[""] == 1 {
+		slices.Reverse(readings) // years above amounts, or the empty corner of a cross table
+	}
+	return fmt.Errorf("line %d: expected a header, but %.40q looks like data; %s",
+		r.headerLine, strings.TrimSpace(r.header[at]), strings.Join(readings, "; "))
+}
+
+// startsTable reports whether the first of the rows has only names, and some are above values.
+func startsTable(rows []sampleRow) bool {
+	return !slices.ContainsFunc(rows[0].cells, isValue) && namesValues(rows)
 }
 
 // fillNames returns at least width names, inventing those that are missing.

@@ -69,7 +69,7 @@ func detectLayout(sample []byte, opt *Options) (csvLayout, error) {
 			comments, doubtful = skipComments(rows)
 			header = comments + findHeader(rows[comments:])
 		}
-		if header == len(rows) {
+		if header < comments || len(rows) == 0 {
 			continue
 		}
 		l := measureLayout(rows, header, delimiter)

@@ -20,10 +20,6 @@ func (r *csvReader) checkUnits() error {
 	if n < 1 || n > maxUnitRows || (n == len(rows)-1 && countFigures(rows[n]) == 1) {
 		return nil
 	}
-	width := max(len(r.header), len(r.columns))
-	if countFilled(rows[0].cells[min(width, len(rows[0].cells)):]) > 0 {
-		return nil // widthAdvice has the cure
-	}
 	if at := findValue(rows[n-1:]); at >= 0 && !isFigure(rows[n-1].cells[at]) {
 		return nil // it has a code or an address, as the records do
 	}
@@ -56,7 +52,8 @@ func (r *csvReader) checkUnits() error {
 		slices.ContainsFunc(figures, func(i int) bool { return !isEmpty(rows[n].cell(i)) }) {
 		n++
 	}
-	for width > 0 && !slices.ContainsFunc(rows, func(row sampleRow) bool { return row.cell(width-1) != "" }) {
+	width := max(len(r.columns), len(rows[0].cells))
+	for width > len(r.columns) && !slices.ContainsFunc(rows, func(row sampleRow) bool { return row.cell(width-1) != "" }) {
 		width--
 	}
 
@@ -64,11 +61,24 @@ func (r *csvReader) checkUnits() error {
 	if r.opt.isFlag("Columns") { // flags apply to every file, whatever its header
 		use = "load " + cmp.Or(r.opt.File, "this input") + " alone, with"
 	}
-	return fmt.Errorf("line %d: %.60q has words where the rows below have numbers; if it holds "+
-		"units, %s %s; if it is the header below a title, use %s; if it is a record, use %s",
-		rows[0].line, strings.Join(rows[0].cells, string(r.layout.delimiter)), use,
-		r.opt.spellColumns(int64(rows[n-1].line), fillNames(columnNames(r.columns), width)),
-		r.opt.spell("HeaderLine", rows[0].line), r.opt.spell("Types", asText))
+	readings := []string{
+		"if it holds units, " + use + " " + r.opt.spellColumns(int64(rows[n-1].line), fillNames(columnNames(r.columns), width)),
+		"if it is the header below a title, use " + r.opt.spell("HeaderLine", rows[0].line),
+	}
+	if r.opt.HeaderLine == 0 && r.header != nil && (len(r.header) < width || n == 1 && isTitle(r.header[:width], rows[0].cells)) {
+		slices.Reverse(readings)
+	}
+	return fmt.Errorf("line %d: %.60q has words where the rows below have numbers; %s; if it is a record, use %s",
+		rows[0].line, strings.Join(rows[0].cells, string(r.layout.delimiter)),
+		strings.Join(readings, "; "), r.opt.spell("Types", asText))
+}
+
+// isTitle reports whether a row has a phrase, a colon or a gap, and the next one mostly names
+// that differ, unlike the blanks, symbols and repeats in a row of units.
+func isTitle(cells, next []string) bool {
+	names := slices.DeleteFunc(slices.Sorted(slices.Values(next)), unitText.MatchString)
+	return slices.ContainsFunc(cells, titleText.MatchString) && 2*len(names) > len(cells) &&
+		len(slices.Compact(names)) == len(names)
 }
 
 // countFigures leaves out a 1 beyond the first column, which is also the unit of a ratio.

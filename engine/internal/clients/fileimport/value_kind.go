@@ -28,6 +28,9 @@ var (
 	letterText  = regexp.MustCompile(`\pL`)
 	figureText  = regexp.MustCompile(`^\PL|^(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)\b`)
 	serialText  = regexp.MustCompile(`\d\d`)
+	yearText    = regexp.MustCompile(`^ *(1[89]|2[01])\d\d *$`)
+	titleText   = regexp.MustCompile(`^$|\S \S|:`)
+	unitText    = regexp.MustCompile(`^ *(\S{0,2}|[(\[°].*|deg.*|\S{1,4}/\S+|[a-z]+[A-Z]\S?) *$`)
 )
 
 // valueKind returns what the values of a column have in common with this cell, such as "9:9" for
@@ -104,7 +107,7 @@ func namesValues(table []sampleRow) bool {
 }
 
 // findValue returns the index of a cell in a table's first row that looks like the cells below it,
-// or -1. A header may have clocks, dates or codes too, but above cells of another kind. A word
+// or -1. A header may have years, dates, clocks or codes too, but above cells of another kind. A word
 // looks like them if it recurs among few others, as a label does.
 func findValue(table []sampleRow) int {
 	if len(table) == 0 {
@@ -129,7 +132,8 @@ func findValue(table []sampleRow) int {
 
 		isOrdinal := kind == "9" && len(cell) == 2 && cell[0] == '0' // a month or an hour, above any numbers
 		isAlike := func(below string) bool {
-			return valueKind(below) == kind && (!isOrdinal || len(below) == len(cell))
+			return valueKind(below) == kind && (!isOrdinal || len(below) == len(cell)) &&
+				(!yearText.MatchString(cell) || yearText.MatchString(below))
 		}
 		if kind != "" && mostly(table[1:], i, isAlike) {
 			return i
