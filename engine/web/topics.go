@@ -78,19 +78,17 @@ func (a *api) storage(ctx context.Context, c *client.Client) map[wire.BrokerID]w
 	ctx, cancel := stall.WithTimeout(ctx, peerTimeout)
 	defer cancel()
 	var mu sync.Mutex
-	var asked sync.WaitGroup
-	for _, b := range a.b.Brokers() {
-		if b.Alive && b.ID != own {
-			asked.Go(func() {
-				if r, err := c.Storage(ctx, b.ID); err == nil {
-					mu.Lock()
-					defer mu.Unlock()
-					reports[b.ID] = r
-				}
-			})
+	brokers := a.b.Brokers()
+	_ = schedule.Each(len(brokers), len(brokers), func(i int) error {
+		if b := brokers[i]; b.Alive && b.ID != own {
+			if r, err := c.Storage(ctx, b.ID); err == nil {
+				mu.Lock()
+				defer mu.Unlock()
+				reports[b.ID] = r
+			}
 		}
-	}
-	asked.Wait()
+		return nil // an error would keep the other brokers from being asked
+	})
 	return reports
 }
 
