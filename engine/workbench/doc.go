@@ -47,7 +47,8 @@
 //   - One word directly above a table of text, such as "name" above "Smith, John", is an error,
 //     since it could be a title or the header of one column.
 //   - A first row is an error if it has a number, a numeric date, or a value like those below it,
-//     such as 10:00, 01234, LH400 or a label that recurs. The error asks for Columns or HeaderLine.
+//     such as 10:00, 01234, LH400 or a label that recurs. The error asks for Columns or HeaderLine,
+//     and puts the likelier reading first.
 //   - Any other first row of plain words that is as wide as the table is the header. A note says so,
 //     unless numbers, dates or the like below it confirm that.
 //   - One or two rows of words between the header and the numbers are an error. They may be units,
@@ -63,7 +64,8 @@
 //   - A subtotal, a total row, and lines with too few fields at the end are errors until Footer is
 //     set. A total has the sum of the records above it, back to another total or to the start, and
 //     a label such as "Total" in any column, or else an empty first field and only numbers.
-//   - If a label's rows are mostly such sums, all of them are totals; if not, it is a category. A
+//   - If the rows with a bare label such as "Total" are mostly such sums, all of them are totals; if
+//     not, it is a category. A label with other words, such as "North Total", needs its own sum. A
 //     row with only "Total" and numbers that cannot be checked also counts, at the table's end.
 //   - A total above its parts, one with another label, and a subtotal of more than about 150,000
 //     fields are stored. A note names the first stored row that has only a label such as "Total".
