@@ -68,7 +68,8 @@ func TestOrderOfVariables(t *testing.T) {
 		"m = 3 | z = 4 | a = 2":              {"x: var z = 1", "var a = 2", "x: var m, z = 3, 4"},
 		"z = 1 | a = 2":                      {"x: var z = 1", "var a = 2", "x: var z = 1"},
 		"a = 2 | b = 3 | z = 4":              {"var z = 1", "var a = 2", "%rm z", "var b, z = 3, 4"},
-		"_ = f() | _ = f()":                  {"var _, _ = f(), f()", "var _ = f()\nvar _ = f()"},
+		"_ = f() | _ = f()":                  {"var _ = f()", "var _ = f()"},
+		"_ = g() | _ = g()":                  {"var _, _ = g(), g()"},
 		"_ = f(`a b`) | _ = f(`ab`)":         {"var _ = f(`a b`)", "var _ = f(`ab`)"},
 		"_ = g() | a = 1":                    {"x: var _ = f()", "var a = 1", "x: var _ = g()"},
 		"_, e = g() | a = 1":                 {"var _, e = f()", "var a = 1", "var _, e = g()"},
@@ -105,6 +106,7 @@ func TestNameChangesItsKind(t *testing.T) {
 }
 
 func TestMethods(t *testing.T) {
+	assertRemembers(t, "func (A) N() {}", "func (A) L() {}\nfunc (A) M() {}\nfunc (A) N() {}", "%rm A.L", "%rm A~M")
 	assertRemembers(t, "func (*A[K]) M() {} | func (B[T]) M() {} | func (B) init_1() {}",
 		"func (A[T]) M() {}", "func (B[T]) M() {}\nfunc (B) init_1() {}", "func (*A[K]) M() {}")
 }

@@ -106,8 +106,8 @@ func (s *scope) lookup(key string) *definition {
 func (s *scope) replace(own []*Declaration) (vacated map[token.Token][]position) {
 	vacated = map[token.Token][]position{}
 	for _, d := range own {
-		if d.nameless && d.IsInit() {
-			continue // two cells may have equal init functions
+		if d.nameless && d.RunsAtStart() {
+			continue // as in one file, equal init functions or blank variables both run
 		}
 		for _, key := range d.Keys {
 			for _, old := range s.byKey[key] {
@@ -138,6 +138,7 @@ func (s *scope) remove(key string) (removed []Entry) {
 		return []Entry{{token.IMPORT, key}}
 	}
 
+	key = strings.Replace(key, ".", "~", 1) // a method, as Go and the kernel's notes write it
 	prefix := key + "~"
 	for _, d := range s.definitions {
 		matches := func(k string) bool { return k == key || (d.nameless && strings.HasPrefix(k, prefix)) }

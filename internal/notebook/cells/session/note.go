@@ -125,6 +125,12 @@ func (s *Session) checkAbove(c *shownCell, r *run, u *usage, nearer map[string]b
 		}
 	}
 
+	if before, now := startOrder(had, c.own), startOrder(c.own, had); !slices.Equal(before, now) &&
+		slices.ContainsFunc(had, u.runs) {
+		return fmt.Sprintf("%s %s, so this cell initializes its declarations in their old order",
+			s.title(c, nil), state)
+	}
+
 	var ran string
 	if r != nil {
 		ran = r.Text
@@ -142,6 +148,19 @@ func (s *Session) checkAbove(c *shownCell, r *run, u *usage, nearer map[string]b
 		}
 	}
 	return ""
+}
+
+// startOrder returns the code of a list that runs at a program's start, if others has it too.
+func startOrder(list, others []*cells.Declaration) (texts []string) {
+	for _, kind := range []token.Token{token.VAR, token.FUNC} {
+		for _, d := range list {
+			isSame := func(o *cells.Declaration) bool { return o.Text == d.Text }
+			if d.Kind == kind && d.RunsAtStart() && slices.ContainsFunc(others, isSame) {
+				texts = append(texts, d.Text)
+			}
+		}
+	}
+	return texts
 }
 
 // memoryCommands returns a cell's %rm and %reset commands.
@@ -208,7 +227,18 @@ func (u *usage) wouldChangeWith(d *cells.Declaration) bool {
 		return u.names[name] && u.all[name] == nil && types.Universe.Lookup(name) != nil
 	}
 	isNewMethod := u.byKey[d.Receiver] != nil && u.all[d.Keys[0]] == nil
-	return runsUnnamed(d) || isNewMethod || u.isRedefinedBy(d) || slices.ContainsFunc(d.Names, hidesBuiltin)
+	return runsUnnamed(d) || isNewMethod || u.isRedefinedBy(d) || slices.ContainsFunc(d.Names, hidesBuiltin) ||
+		d.RunsAtStart() && u.sharesVariableWith(d)
+}
+
+// sharesVariableWith reports whether an initializer may change a variable that the program uses.
+func (u *usage) sharesVariableWith(d *cells.Declaration) bool {
+	for name := range cells.Reach(d.Uses, u.program.Declarations, cells.MayNeed) {
+		if used := u.byKey[name]; used != nil && used.Kind == token.VAR {
+			return true
+		}
+	}
+	return false
 }
 
 func (u *usage) wouldChangeWithImport(i cells.Import) bool {

@@ -11,6 +11,7 @@ import (
 const (
 	one, two = "func f() int { return 1 }", "func f() int { return 2 }"
 	usesF    = "%%\nprint(f())"
+	counter  = "var n int\nfunc next() int { n++; return n }"
 )
 
 func TestNotes(t *testing.T) {
@@ -50,6 +51,18 @@ func TestNotes(t *testing.T) {
 		"an answer below": {
 			[]string{"a: " + one, "z: " + usesF, "b: " + two, "a z b z"},
 			"cell [3] below redefines f, which has no effect here.",
+		},
+		"an initializer with an effect": {
+			[]string{"a: " + counter, "b: var v = next()", "z: %%\nprint(n)", "a z"},
+			"the cell with `var v = next()` has not run, so this cell lacks its v.",
+		},
+		"an initializer with another effect": {[]string{"a: " + counter, "b: var v = next()", "z: %%\nprint()", "a z"}, ""},
+		"swapped initializers": {
+			[]string{
+				"a: " + counter + "\nvar v = next()\nvar w = next()", "z: %%\nprint(v)", "a",
+				"a: " + counter + "\nvar w = next()\nvar v = next()", "z",
+			},
+			edited + "initializes its declarations in their old order.",
 		},
 		"a copy below":             {[]string{"a: " + one, "z: " + usesF, "b: " + one, "a z b z"}, ""},
 		"a cell below, yet to run": {[]string{"a: " + one, "z: " + usesF, "b: " + two, "a z"}, ""},

@@ -38,7 +38,12 @@ func (s *Session) declaringCellHint(p problem) string {
 			return fmt.Sprintf("%s is declared above, in %s, which has not run. "+
 				"Run it, or choose Run > Run All Above Selected Cell.", name, title(c))
 		case r.record != nil && declares(key, r.record.Imports, r.record.Declarations):
-			return fmt.Sprintf("%s is declared in %s, but a later cell has removed it.", name, title(c))
+			if d := declarationOf(key, r.record.Declarations); d != nil && d.Value != nil && len(d.Names) > 1 {
+				return fmt.Sprintf("%s is declared in %s, but a later cell has removed it, or has redefined "+
+					"one of %s, which are replaced together. If so, use another name there.",
+					name, title(c), strings.Join(d.Names, ", "))
+			}
+			return fmt.Sprintf("%s is declared in %s, but a later %%rm or %%reset has removed it.", name, title(c))
 		case c.Text == r.Text:
 			return fmt.Sprintf("%s is declared in %s, which did not compile. Correct it, and run it.",
 				name, title(c))
@@ -49,7 +54,7 @@ func (s *Session) declaringCellHint(p problem) string {
 	}
 	if i := slices.IndexFunc(s.view.below, isIn); i >= 0 {
 		return fmt.Sprintf("%s is declared below, in %s, and a cell sees only those above it. "+
-			"Move that cell up.", name, title(s.view.below[i]))
+			"Move that cell up, or merge the two.", name, title(s.view.below[i]))
 	}
 	return ""
 }
