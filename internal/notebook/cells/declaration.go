@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"go/ast"
 	"go/token"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -25,7 +26,7 @@ type Declaration struct {
 	Doc, Text  string
 	Node       ast.Node
 	Value      ast.Expr        // the initializer of a variable, if it has one
-	Uses       map[string]bool // its identifiers, and its selectors as "x.Sel" and ".Sel"
+	Uses       map[string]bool // see [Uses]
 
 	nameless bool
 	offsets  []int // of Names in Text, for constants and variables
@@ -259,7 +260,8 @@ func TypeName(e ast.Expr) string {
 	return ""
 }
 
-// Uses returns the identifiers in a node, and its selectors as "x.Sel" and ".Sel".
+// Uses returns the identifiers in a node, and its selectors as "x.Sel" and ".Sel". It adds a quote
+// and the last element of each string, which may name a file.
 func Uses(node ast.Node) map[string]bool {
 	uses := map[string]bool{}
 	selected := map[*ast.Ident]bool{}
@@ -269,6 +271,10 @@ func Uses(node ast.Node) map[string]bool {
 			selected[n.Sel], uses["."+n.Sel.Name] = true, true
 			if x, ok := n.X.(*ast.Ident); ok {
 				uses[x.Name+"."+n.Sel.Name] = true
+			}
+		case *ast.BasicLit:
+			if n.Kind == token.STRING {
+				uses[`"`+path.Base(strings.Trim(n.Value, "\"`"))] = true
 			}
 		case *ast.Ident:
 			if !selected[n] {

@@ -13,10 +13,10 @@ import (
 
 // An Assignment is what a teacher's notebook asks of students.
 type Assignment struct {
-	path     string
-	notebook *ipynb.Notebook
-	cells    []*Cell
-	handout  *scope
+	path      string
+	cells     []*Cell
+	handout   *scope
+	solutions *scope
 
 	answers map[string]bool // the keys of the declarations that come from the student
 	tasks   []string        // those among them that a student must change, in their order
@@ -33,8 +33,9 @@ func Load(path string) (*Assignment, error) {
 		return nil, err
 	}
 
-	a := &Assignment{path: path, notebook: n, cells: ReadCells(n), prepare: map[*Cell]*excerpt{}}
+	a := &Assignment{path: path, cells: ReadCells(n), prepare: map[*Cell]*excerpt{}}
 	a.handout = newScope(a.cells, (*Cell).isHandedOut)
+	a.solutions = newScope(a.cells, func(c *Cell) bool { return c.isSolution })
 	a.findAnswers()
 	if err := a.findChecks(); err != nil {
 		return nil, err
@@ -44,13 +45,12 @@ func Load(path string) (*Assignment, error) {
 
 func (a *Assignment) findAnswers() {
 	a.answers, a.shared = map[string]bool{}, map[string]bool{}
-	solutions := newScope(a.cells, func(c *Cell) bool { return c.isSolution })
-	for _, key := range solutions.keys {
-		maps.Copy(a.shared, solutions.last(key).Uses)
+	for _, d := range a.solutions.last {
+		maps.Copy(a.shared, d.Uses)
 	}
 
 	for _, key := range a.handout.keys {
-		given, solution := a.handout.versions[key], solutions.last(key)
+		given, solution := a.handout.versions[key], a.solutions.last[key]
 		isTask := slices.ContainsFunc(given, func(d *Declaration) bool {
 			return d.IsStub() || (solution != nil && solution.tokens != d.tokens)
 		})
@@ -60,7 +60,7 @@ func (a *Assignment) findAnswers() {
 
 		a.tasks = append(a.tasks, key)
 		a.answers[key] = true
-		d := a.handout.last(key)
+		d := a.handout.last[key]
 		maps.Copy(a.shared, d.Uses)
 		if d.Receiver != "" {
 			a.answers[d.Receiver] = true // the student may need other fields than the teacher
@@ -71,6 +71,7 @@ func (a *Assignment) findAnswers() {
 func (a *Assignment) findChecks() error {
 	var errs []error
 	var repeated []*check // in solution cells
+	byKey := map[string]*check{}
 	for i, c := range a.cells {
 		if c.main == nil {
 			continue
@@ -82,34 +83,27 @@ func (a *Assignment) findChecks() error {
 			continue
 		}
 
-		if e := a.newExcerpt(c, s, c.main.Main.Body.List...); checks == nil && len(e.answers) == 0 {
+		if e := a.newExcerpt(c, s, c.statements()...); checks == nil && len(e.answers) == 0 {
 			a.prepare[c] = e
 		}
 		for _, k := range checks {
-			if same := a.findCheck(k.key); same != nil {
+			if same := byKey[k.key]; same != nil {
 				same.isHidden = same.isHidden && k.isHidden
 				continue
 			}
-			a.checks = append(a.checks, k)
+			a.checks, byKey[k.key] = append(a.checks, k), k
 			errs = append(errs, a.checkAnswers(k))
 		}
 	}
 
 	for _, k := range repeated {
-		if k.isCertain && a.findCheck(k.key) == nil {
+		if k.isCertain && byKey[k.key] == nil {
 			errs = append(errs, fmt.Errorf("%s: %s is only in a cell tagged %q, so students would not "+
 				"get this exercise; put the check in a cell without that tag, or in one tagged %q",
 				a.path, k, SolutionTag, HiddenTag))
 		}
 	}
 	return errors.Join(errs...)
-}
-
-func (a *Assignment) findCheck(key string) *check {
-	if i := slices.IndexFunc(a.checks, func(k *check) bool { return k.key == key }); i >= 0 {
-		return a.checks[i]
-	}
-	return nil
 }
 
 // checkAnswers returns an error if a check leaves students nothing to do, or is theirs to write.
@@ -131,16 +125,15 @@ func (a *Assignment) checkAnswers(k *check) error {
 
 // tasksOf returns the tasks that a check uses, in their order.
 func (a *Assignment) tasksOf(k *check) (tasks []string) {
-	isUsed := func(key string) bool { return k.answers[key] }
 	for _, key := range a.tasks {
-		d := k.scope.last(key)
+		d := k.scope.last[key]
 		if d == nil {
 			continue
 		}
 
 		// A check that names none of a type's methods calls them through an interface.
-		isImplied := k.answers[d.Receiver] && !slices.ContainsFunc(k.scope.methods[d.Receiver], isUsed)
-		if k.answers[key] || isImplied {
+		isUsedMethod := func(key string) bool { return k.answers[key] && k.scope.last[key].Receiver == d.Receiver }
+		if k.answers[key] || (k.answers[d.Receiver] && !slices.ContainsFunc(k.scope.keys, isUsedMethod)) {
 			tasks = append(tasks, key)
 		}
 	}
@@ -158,11 +151,17 @@ type exercise struct {
 func (a *Assignment) group(checks []*check) (exercises []*exercise) {
 	taken := map[string]bool{}
 	names := map[string]int{}
-	add := func(k *check) {
+	hidden := slices.DeleteFunc(slices.Clone(checks), func(k *check) bool { return !k.isHidden })
+	visible := slices.DeleteFunc(slices.Clone(checks), func(k *check) bool { return k.isHidden })
+	for _, k := range slices.Concat(visible, hidden) {
+		if e := a.exerciseOf(k, exercises); e != nil && k.isHidden {
+			e.checks = append(e.checks, k)
+			continue
+		}
+
 		tasks := a.tasksOf(k)
 		e := &exercise{tasks: tasks[len(tasks)-1:], checks: []*check{k}}
-		own := slices.DeleteFunc(slices.Clone(tasks), func(key string) bool { return taken[key] })
-		if len(own) > 0 {
+		if own := slices.DeleteFunc(slices.Clone(tasks), func(key string) bool { return taken[key] }); len(own) > 0 {
 			e.tasks = own
 		}
 		for _, key := range e.tasks {
@@ -175,22 +174,6 @@ func (a *Assignment) group(checks []*check) (exercises []*exercise) {
 			e.name += fmt.Sprint("#", n)
 		}
 		exercises = append(exercises, e)
-	}
-
-	for _, k := range checks {
-		if !k.isHidden {
-			add(k)
-		}
-	}
-	for _, k := range checks {
-		if !k.isHidden {
-			continue
-		}
-		if e := a.exerciseOf(k, exercises); e != nil {
-			e.checks = append(e.checks, k)
-		} else {
-			add(k)
-		}
 	}
 
 	slices.SortStableFunc(exercises, func(a, b *exercise) int {
@@ -214,7 +197,7 @@ func (a *Assignment) exerciseOf(hidden *check, exercises []*exercise) (found *ex
 
 // nameOf joins the names of some tasks. It leaves out types, unless there is nothing else.
 func (a *Assignment) nameOf(tasks []string) string {
-	isType := func(key string) bool { return a.handout.last(key).Kind == token.TYPE }
+	isType := func(key string) bool { return a.handout.last[key].Kind == token.TYPE }
 	if others := slices.DeleteFunc(slices.Clone(tasks), isType); len(others) > 0 {
 		tasks = others
 	}

@@ -30,8 +30,7 @@ func (a *Assignment) newExcerpt(c *Cell, s *scope, statements ...ast.Stmt) *exce
 		cell: c, statements: statements, scope: s,
 		needs: map[string]*Declaration{}, answers: map[string]bool{},
 	}
-	versions := s.lastVersions()
-	teachers := maps.Clone(versions)
+	teachers := maps.Clone(s.last)
 	maps.DeleteFunc(teachers, func(key string, _ *Declaration) bool { return a.answers[key] })
 	all := separate(teachers)
 	startup := startupUses(all)
@@ -41,20 +40,20 @@ func (a *Assignment) newExcerpt(c *Cell, s *scope, statements ...ast.Stmt) *exce
 		switch {
 		case d.Receiver != "": // a check may get the value from an answer, and never name its type
 			return d.IsSelectedIn(uses) || (cells.MayNeed(uses, d) && !a.answers[d.Receiver])
-		case c.isHidden && a.handout.last(key) == nil && startup[key] != nil && !a.hasAnswer(startup[key]):
+		case c.isHidden && a.handout.last[key] == nil && startup[key] != nil && !a.hasAnswer(startup[key]):
 			return true // the student's side has no such code to run
 		}
 		return cells.MayNeed(uses, d) || sharesVariable(startup[key], uses, teachers)
 	}
 	e.uses = cells.Reach(cells.Uses(&ast.BlockStmt{List: statements}), all, leadsTo)
 
-	for _, d := range separate(versions) {
+	for _, d := range separate(s.last) {
 		switch key := d.Keys[0]; {
 		case !leadsTo(e.uses, d):
 		case a.answers[key]:
 			e.answers[key] = true
 		default:
-			e.needs[key] = versions[key]
+			e.needs[key] = s.last[key]
 		}
 	}
 	return e
@@ -63,11 +62,15 @@ func (a *Assignment) newExcerpt(c *Cell, s *scope, statements ...ast.Stmt) *exce
 // grades reports whether the code calls lab.Grade or lab.Exercise.
 func (e *excerpt) grades() bool { return cells.Grades(e.uses, e.scope.imports) }
 
-// mayGrade is like grades, but also allows for a package of the course.
-func (e *excerpt) mayGrade() bool {
-	return e.grades() || slices.ContainsFunc(e.scope.imports, func(i cells.Import) bool {
-		isEngine := strings.HasPrefix(i.Path+"/", nbtest.ModulePath()+"/engine/")
-		return e.uses[i.Identifier()] && !isEngine && !isStandard(i)
+// usesOtherPackage reports whether some code uses a package outside the engine and the standard
+// library, which may do anything. The path of a course's module need not have a dot.
+func usesOtherPackage(uses map[string]bool, imports []cells.Import) bool {
+	return slices.ContainsFunc(imports, func(i cells.Import) bool {
+		if !uses[i.Identifier()] || strings.HasPrefix(i.Path+"/", nbtest.ModulePath()+"/engine/") {
+			return false
+		}
+		p, err := build.Import(i.Path, "", build.FindOnly)
+		return err != nil || !p.Goroot
 	})
 }
 
@@ -83,9 +86,8 @@ type check struct {
 
 // checksOf returns the checks among the statements of a cell.
 func (a *Assignment) checksOf(c *Cell, s *scope) (checks []*check) {
-	all := c.main.Main.Body.List
 	var others []ast.Stmt // the earlier statements that neither grade nor print an answer
-	for _, statement := range all {
+	for _, statement := range c.statements() {
 		inputs := nbtest.WithInputs(append(slices.Clone(others), statement))
 		alone, whole := a.newExcerpt(c, s, statement), a.newExcerpt(c, s, inputs...)
 		declares := len(nbtest.DeclaredBy(statement)) > 0
@@ -95,14 +97,14 @@ func (a *Assignment) checksOf(c *Cell, s *scope) (checks []*check) {
 			k.graded = append(k.graded, types.ExprString(argument))
 		}
 		k.isCertain = k.graded != nil || (alone.grades() && !declares)
-		if k.isCertain || (whole.mayGrade() && len(whole.answers) > 0) {
-			k.describe(c, whole)
+		if k.isCertain || (len(whole.answers) > 0 && (whole.grades() || usesOtherPackage(whole.uses, s.imports))) {
+			k.describe(whole)
 			k.excerpt = a.newExcerpt(c, s, a.withPreparation(whole, others)...)
 			if k.isCertain || a.tasksOf(k) != nil {
 				checks = append(checks, k)
 			}
 		}
-		showsAnswer := len(alone.answers) > 0 && onlyPrints(statement)
+		showsAnswer := len(alone.answers) > 0 && strings.HasPrefix(c.main.Text(statement), "fmt.Print")
 		if declares || (!alone.grades() && !showsAnswer) {
 			others = append(others, statement)
 		}
@@ -110,15 +112,10 @@ func (a *Assignment) checksOf(c *Cell, s *scope) (checks []*check) {
 	return checks
 }
 
-func onlyPrints(s ast.Stmt) bool {
-	e, ok := s.(*ast.ExprStmt)
-	return ok && strings.HasPrefix(types.ExprString(e.X), "fmt.Print")
-}
-
 // describe sets the key and the inputs.
-func (k *check) describe(c *Cell, e *excerpt) {
+func (k *check) describe(e *excerpt) {
 	for _, statement := range e.statements {
-		k.inputs = append(k.inputs, nbtest.Tokens(c.main.Text(statement)))
+		k.inputs = append(k.inputs, e.cell.tokens(statement))
 	}
 	k.key = strings.Join(k.inputs, "")
 	for _, name := range k.graded {
@@ -142,16 +139,9 @@ func (a *Assignment) withPreparation(e *excerpt, earlier []ast.Stmt) (statements
 
 // String returns the place and the start of the check.
 func (k *check) String() string {
-	return fmt.Sprintf("%s in code cell %d", k.code(), k.cell.number)
+	return fmt.Sprintf("%s in cell %d", k.code(), k.cell.number)
 }
 
 func (k *check) code() string {
 	return nbtest.Shorten(k.cell.main.Text(k.statements[len(k.statements)-1]))
-}
-
-// isStandard reports whether a package is in the standard library. The path of a course's module
-// need not have a dot.
-func isStandard(i cells.Import) bool {
-	p, err := build.Import(i.Path, "", build.FindOnly)
-	return err == nil && p.Goroot
 }

@@ -130,7 +130,7 @@ func (a *Assignment) submissionsIn(dir, graded string) []string {
 			return true
 		}
 		s, err := a.readSubmission(filepath.Join(dir, name))
-		return err != nil || !slices.ContainsFunc(a.tasks, func(key string) bool { return s.own.last(key) != nil })
+		return err != nil || !slices.ContainsFunc(a.tasks, func(key string) bool { return s.own.last[key] != nil })
 	})
 }
 
@@ -190,9 +190,8 @@ func omittedPaths(teacher string, entries []entry) (paths []string) {
 func list(dir string) (paths []string) {
 	entries, _ := os.ReadDir(dir) // reading the notebook reports a directory that is unreadable
 	for _, e := range entries {
-		path := filepath.Join(dir, e.Name())
 		if !strings.HasPrefix(e.Name(), ".") && e.Name() != "__MACOSX" {
-			paths = append(paths, path)
+			paths = append(paths, filepath.Join(dir, e.Name()))
 		}
 	}
 	return paths

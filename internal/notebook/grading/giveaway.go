@@ -6,7 +6,6 @@ import (
 	"go/token"
 	"maps"
 	"slices"
-	"strings"
 )
 
 // A check that needs an earlier exercise fails in the handout, even if its own answer was left in.
@@ -14,7 +13,6 @@ import (
 
 // findGiveaways returns an error for each function that students get, but that may be an answer.
 func (a *Assignment) findGiveaways() error {
-	solutions := newScope(a.cells, func(c *Cell) bool { return c.isSolution })
 	seen := map[string]bool{} // what the earlier checks use
 
 	var errs []error
@@ -35,12 +33,13 @@ func (a *Assignment) findGiveaways() error {
 			}
 			seen[key] = true
 
+			isUsed := func(task string) bool { return d.Uses[task] || a.handout.last[task].IsSelectedIn(d.Uses) }
 			switch {
-			case solutions.has(key, d):
-				errs = append(errs, fmt.Errorf("%s: code cell %d has %s as a cell tagged %q has it, so "+
+			case a.solutions.has(key, d):
+				errs = append(errs, fmt.Errorf("%s: cell %d has %s as a cell tagged %q has it, so "+
 					"students would get that answer; give them a stub that panics with lab.YourTurn. "+
 					"If it is no answer, remove it from the tagged cell", a.path, d.Cell, d.Name(), SolutionTag))
-			case !hasOwnTask && a.usesAnswer(d):
+			case !hasOwnTask && slices.ContainsFunc(a.tasks, isUsed):
 				errs = append(errs, fmt.Errorf("%s: %s tests %s, which students would get complete; "+
 					"give them a stub that panics with lab.YourTurn. If it is no answer, move it to the "+
 					"check's cell", a.path, k, d.Name()))
@@ -54,12 +53,5 @@ func (a *Assignment) findGiveaways() error {
 func (k *check) isPartOfCheck(d *Declaration) bool {
 	return d.Cell == k.cell.number || slices.ContainsFunc(k.graded, func(name string) bool {
 		return k.needs[name] != nil && k.needs[name].Cell == d.Cell
-	})
-}
-
-func (a *Assignment) usesAnswer(d *Declaration) bool {
-	return slices.ContainsFunc(a.tasks, func(key string) bool {
-		_, method, isMethod := strings.Cut(key, "~")
-		return d.Uses[key] || (isMethod && d.Uses["."+method])
 	})
 }

@@ -18,7 +18,7 @@ func TestGiveaways(t *testing.T) {
 		sources []string
 		want    string // empty if the notebook is accepted
 	}{
-		"dependent":               {first(b, checkOf("b()"), "[solution]"+b), "code cell 4 has b as"},
+		"dependent":               {first(b, checkOf("b()"), "[solution]"+b), "cell 4 has b as"},
 		"without a solution cell": {first(b, checkOf("b()")), "tests b, which students would get"},
 		"one method":              {[]string{log, checkLog, "[solution]" + add}, "has Log.Add as"},
 

@@ -42,6 +42,7 @@ type grader struct {
 	lastLine  string           // see program.code
 	programs  map[*Cell]string // the executables of the cells that prepare for the checks
 	expected  map[*check]trial // with the teacher's solutions
+	graded    []*check         // those of the checks that do give a verdict
 	exercises []*exercise
 }
 
@@ -176,7 +177,7 @@ func (a *Assignment) CheckHandout(ctx context.Context) error {
 func (a *Assignment) checkVisible(k *check) error {
 	for _, key := range k.scope.keys {
 		d := k.needs[key]
-		if d != nil && !k.isHidden && a.handout.last(key) == nil && d.Names != nil {
+		if d != nil && !k.isHidden && a.handout.last[key] == nil && d.Names != nil {
 			return fmt.Errorf("%s: %s needs %s, which is only in a cell tagged %q; move it to a cell "+
 				"that students get", a.path, k, d.Name(), HiddenTag)
 		}
@@ -198,9 +199,9 @@ func (a *Assignment) start(ctx context.Context, omitted []string) (*grader, erro
 	return g, nil
 }
 
-func (g *grader) trySolutions(ctx context.Context) error {
+func (g *grader) trySolutions(ctx context.Context) (err error) {
 	for _, k := range g.checks {
-		if why := g.workspace.Refusal(k.cell.number); why != "" && k.graded != nil {
+		if why := g.workspace.Refusal(k.cell.step); why != "" && k.graded != nil {
 			return fmt.Errorf("%s: %s cannot run: %s", g.path, k, why)
 		}
 	}
@@ -208,27 +209,22 @@ func (g *grader) trySolutions(ctx context.Context) error {
 	solutions := g.newSubmission(g.cells, func(c *Cell) bool { return c.isSolution || !c.isHidden })
 	last := g.checks[len(g.checks)-1].cell
 	for _, c := range g.cells[:last.number] {
-		if g.prepare[c] == nil || g.workspace.Refusal(c.number) != "" {
+		if g.prepare[c] == nil || g.workspace.Refusal(c.step) != "" {
 			continue
 		}
 
 		// As in the kernel, a cell that fails does not stop the others.
-		executable, err := g.build(ctx, newProgram(g.prepare[c], solutions))
-		if err != nil {
+		if g.programs[c], err = g.build(ctx, newProgram(g.prepare[c], solutions)); err != nil {
 			return err
 		}
-		g.programs[c] = executable
 	}
 
-	trials, err := g.try(ctx, programsOf(g.checks, solutions), nil)
-	if err != nil {
-		return err
-	}
-	g.expected = trials
-	g.exercises = g.group(slices.DeleteFunc(slices.Clone(g.checks), func(k *check) bool {
-		return k.graded == nil && trials[k].isBuilt && trials[k].verdicts == 0
-	}))
-	return nil
+	g.expected, err = g.try(ctx, programsOf(g.checks, solutions), nil)
+	g.graded = slices.DeleteFunc(slices.Clone(g.checks), func(k *check) bool {
+		return k.graded == nil && g.expected[k].isBuilt && g.expected[k].verdicts == 0
+	})
+	g.exercises = g.group(g.graded)
+	return err
 }
 
 func (g *grader) checkSolutions() error {
@@ -237,12 +233,10 @@ func (g *grader) checkSolutions() error {
 	}
 
 	var errs []error
-	for _, e := range g.exercises {
-		for _, k := range e.checks {
-			if t := g.expected[k]; t.status != Passed || t.errors != nil {
-				errs = append(errs, fmt.Errorf("%s: %s does not pass with the cells tagged %q, "+
-					"so no one is graded: %s", g.path, k, SolutionTag, t.explain()))
-			}
+	for _, k := range g.graded {
+		if t := g.expected[k]; t.status != Passed || t.errors != nil {
+			errs = append(errs, fmt.Errorf("%s: %s does not pass with the cells tagged %q, "+
+				"so no one is graded: %s", g.path, k, SolutionTag, t.explain()))
 		}
 	}
 	return errors.Join(errs...)
@@ -251,9 +245,9 @@ func (g *grader) checkSolutions() error {
 // tryHandout runs the checks on what students are given. It fails if one needs a solution's code.
 func (g *grader) tryHandout(ctx context.Context) (map[*check]trial, error) {
 	handout := g.newSubmission(g.cells, (*Cell).isHandedOut)
-	trials, err := g.try(ctx, programsOf(g.allChecks(), handout), nil)
+	trials, err := g.try(ctx, programsOf(g.graded, handout), nil)
 	errs := []error{err}
-	for _, k := range g.allChecks() {
+	for _, k := range g.graded {
 		// A stub may be meant not to compile. Then the first error is not in the teacher's code.
 		if t, ok := trials[k]; ok && !t.isBuilt && len(t.errors) == 1 {
 			errs = append(errs, fmt.Errorf("%s: %s does not build without the cells tagged %q; "+
@@ -264,19 +258,14 @@ func (g *grader) tryHandout(ctx context.Context) (map[*check]trial, error) {
 	return trials, errors.Join(errs...)
 }
 
-func (g *grader) allChecks() (checks []*check) {
-	for _, e := range g.exercises {
-		checks = append(checks, e.checks...)
-	}
-	return checks
-}
-
 // grade marks one submission. An error is about this machine, not about the submission.
 func (g *grader) grade(ctx context.Context, e entry, isAlone bool) (Result, error) {
 	r := Result{Student: e.student, Notebook: e.given}
-	note := func(text string) {
-		if text != "" && !slices.Contains(r.Notes, text) {
-			r.Notes = append(r.Notes, text)
+	note := func(texts ...string) {
+		for _, text := range texts {
+			if text != "" && !slices.Contains(r.Notes, text) {
+				r.Notes = append(r.Notes, text)
+			}
 		}
 	}
 	note(e.note)
@@ -305,27 +294,29 @@ func (g *grader) grade(ctx context.Context, e entry, isAlone bool) (Result, erro
 		}
 		return trials, err
 	}
-	trials, err := try(programsOf(g.allChecks(), s))
+	trials, err := try(programsOf(g.graded, s))
 	if err != nil {
 		return r, err
 	}
-	plain, err := try(g.plainPrograms(s))
+	programs, differences := s.plainPrograms(g.exercises)
+	plain, err := try(programs)
 	if err != nil {
 		return r, err
 	}
 
 	for _, x := range g.exercises {
-		m, doubt := s.reconcile(x, mark(x, s, trials), plain)
+		m, doubt := s.reconcile(x, mark(x, s, trials), differences[x], plain)
+		if c := s.decidingCell(x, m.Status); c != nil {
+			note(fmt.Sprintf("%s: %s without the student's own commands and statements; look at cell %d",
+				x.name, m.Status, c.number))
+			m.Status = Unclear
+		}
 		r.Marks = append(r.Marks, m)
 		note(doubt)
-		for _, edit := range s.edits(x) {
-			note(edit)
-		}
+		note(s.edits(x)...)
 
 		if m.Status != Passed {
-			for _, text := range s.unseenWork(e, x) {
-				note(text)
-			}
+			note(s.unseenWork(e, x)...)
 			continue
 		}
 		r.Score++
@@ -392,7 +383,7 @@ func (g *grader) try(
 	trials := map[*check]trial{}
 	last := g.checks[len(g.checks)-1].cell
 	for _, c := range g.cells[:last.number] {
-		if c.isSolution && !c.isHidden {
+		if c.step == 0 || (c.isSolution && !c.isHidden) {
 			continue
 		}
 		g.runPreparation(ctx, run, c)
@@ -414,7 +405,7 @@ func (g *grader) try(
 func (g *grader) runPreparation(ctx context.Context, run *nbtest.Run, c *Cell) {
 	ctx, cancel := context.WithTimeout(ctx, teacherLimit)
 	defer cancel()
-	if err := run.RunCommandsOf(ctx, c.number); err == nil && g.programs[c] != "" {
+	if err := run.RunCommandsOf(ctx, c.step); err == nil && g.programs[c] != "" {
 		run.RunProgram(ctx, g.programs[c])
 	}
 }
@@ -488,7 +479,7 @@ func (g *grader) build(ctx context.Context, p *program) (string, error) {
 		var executable string
 		code, err := p.code(ctx, g.workspace, g.lastLine)
 		if err == nil {
-			executable, err = g.workspace.Build(ctx, p.cell.number, code)
+			executable, err = g.workspace.Build(ctx, p.cell.step, code)
 		}
 		if errors.Is(err, tooSlow) {
 			p.errors = append(p.errors, err.Error())

@@ -56,30 +56,30 @@ var (
 	halfStub  = imports + stubOf("half(n int) int")
 	twiceStub = stubOf("twice(n int) int")
 	teacher   = []string{
-		halfStub, checkHalf, "[solution]" + half, hiddenHalf, twiceStub, checkTwice, "[solution]" + twice,
+		"[markdown]# Homework", halfStub, checkHalf, "[solution]" + half, hiddenHalf, twiceStub, checkTwice, "[solution]" + twice,
 	}
 )
 
 var passedMark = regexp.MustCompile(`(^|\| )passed`)
 
 // gradeClass grades a class, and checks the summary of each student.
-func gradeClass(t *testing.T, teacher []string, class map[string]student) {
-	writeNotebook(t, "hw.ipynb", teacher...)
+func gradeClass(t *testing.T, dir string, teacher []string, class map[string]student) {
+	writeNotebook(t, dir+"/hw.ipynb", teacher...)
 	for name, s := range class {
 		if s.cells != nil {
-			writeNotebook(t, filepath.Join("class", name, "hw.ipynb"), s.cells...)
+			writeNotebook(t, filepath.Join(dir, "class", name, "hw.ipynb"), s.cells...)
 		}
 	}
 
 	done := 0
-	report, err := Grade(t.Context(), "hw.ipynb", []string{"class"}, func(n, _ int) { done = n })
+	report, err := Grade(t.Context(), dir+"/hw.ipynb", []string{dir + "/class"}, func(n, _ int) { done = n })
 	require.NoError(t, err)
 	require.Len(t, report.Students, len(class))
 	assert.Equal(t, len(class), done)
 
 	for _, r := range report.Students {
 		want := strings.ReplaceAll(class[r.Student].want, "|", `\|`)
-		assert.Regexp(t, "(?s)^"+want+"$", summary(r), r.Student)
+		assert.Regexp(t, "(?s)^"+want+"$", strings.ReplaceAll(summary(r), dir+"/", ""), r.Student)
 		assert.Equal(t, len(passedMark.FindAllString(want, -1)), r.Score, r.Student)
 	}
 }
@@ -90,17 +90,17 @@ type student struct {
 }
 
 func TestGrade(t *testing.T) {
-	enterCourse(t)
-	writeFile(t, "class/broken/hw.ipynb", `{"cells": [`)
-	writeFile(t, "class/missing/notes.txt", "")
-	writeFile(t, "class/huge/hw.ipynb", "")
-	require.NoError(t, os.Truncate("class/huge/hw.ipynb", 20<<30))
+	dir := newCourse(t)
+	writeFile(t, dir+"/class/broken/hw.ipynb", `{"cells": [`)
+	writeFile(t, dir+"/class/missing/notes.txt", "")
+	writeFile(t, dir+"/class/huge/hw.ipynb", "")
+	require.NoError(t, os.Truncate(dir+"/class/huge/hw.ipynb", 20<<30))
 
 	with := func(want, first, second string, more ...string) student {
 		return student{want, append([]string{imports + first, checkHalf, second, checkTwice}, more...)}
 	}
 	const unread = "not graded | not graded | "
-	gradeClass(t, teacher, map[string]student{
+	gradeClass(t, dir, teacher, map[string]student{
 		"broken":  {want: unread + "cannot read class/broken/hw.ipynb .*"},
 		"missing": {want: unread + "found only class/missing/notes.txt | class/missing/hw.ipynb is missing"},
 		"huge":    {want: unread + ".* may have 100 MiB.*"},
@@ -139,9 +139,14 @@ func TestGrade(t *testing.T) {
 			"func f() int { return 2 }\nfunc half(n int) int { return n / f() }",
 			"func f() int { return 1 }\nfunc twice(n int) int { return n << f() }"),
 
-		"syntax error": with("failing: it does not compile: code cell 1, line 5: .* | passed | graded without .*",
+		"syntax error": with("failing: it does not compile: cell 1, line 5: .* | passed | graded without .*",
 			"func half(n int) int { return n / }\n"+twice, ""),
-		"type error": with("passed | failing: it does not compile: code cell 3, line 2: undefined: m",
+		"below prose": {"failing: it does not compile: cell 3, line 1: undefined: m | not started | cell 4 has Twice, .*",
+			[]string{"[markdown]Mine", "", "func half(int) int { return m }", "func Twice() {}", checkHalf}},
+		"removed": {"unclear: .* | passed | half: passed by itself, but failing in Run All; look at the removal in cell 2",
+			[]string{half, "%rm half", checkHalf, twice, checkTwice}},
+		"removed afterwards": with("passed | passed", half, twice, "%reset"),
+		"type error": with("passed | failing: it does not compile: cell 3, line 2: undefined: m",
 			half, "\nfunc twice(n int) int { return m }"),
 		"signature":      with("failing: it does not compile: the teacher's .* | passed", "func half() {}", twice),
 		"later mistake":  with("passed | passed | graded without code .*", half, twice, "func twice(n int) int { x }"),
@@ -172,7 +177,7 @@ func TestGrade(t *testing.T) {
 
 // A student who edits what the teacher gave may rightly pass in the notebook, and fail here.
 func TestGradeGivenCode(t *testing.T) {
-	enterCourse(t)
+	dir := newCourse(t)
 	const (
 		given = "type Point struct{ x int }\nvar limit = 4\nvar steps []int\nfunc init() { steps = append(steps, 1) }\n"
 		check = "func checkSum() error {\nif sum(Point{x: limit}) != limit+1 {\nreturn errors.New(`wrong`)\n}\n" +
@@ -183,7 +188,7 @@ func TestGradeGivenCode(t *testing.T) {
 		return student{want, []string{strings.Replace(given, old, text, 1), answer, check}}
 	}
 
-	gradeClass(t, []string{imports + given, stubOf("sum(p Point) int"), check, "[solution]" + right}, map[string]student{
+	gradeClass(t, dir, []string{imports + given, stubOf("sum(p Point) int"), check, "[solution]" + right}, map[string]student{
 		"only the answer": {"passed", []string{right, check}},
 		"edits the init":  edit("passed", "steps, 1", "steps, 2", right),
 		"adds a field": edit("unclear: it does not compile.* | sum: failing by itself, but passed in Run All; "+
@@ -193,8 +198,8 @@ func TestGradeGivenCode(t *testing.T) {
 
 // The checks are in a package, and need what earlier cells have left. One type has both answers.
 func TestGradeAfterPreparation(t *testing.T) {
-	enterCourse(t)
-	writeFile(t, "checks/checks.go", fmt.Sprintf(`package checks
+	dir := newCourse(t)
+	writeFile(t, dir+"/checks/checks.go", fmt.Sprintf(`package checks
 import %q
 func Equal(got func() string, want string) {
 	lab.Exercise(func(t lab.T) {
@@ -219,17 +224,17 @@ func Equal(got func() string, want string) {
 	}
 	answer := func(want, code string) student { return student{want, append(cells[:4:4], code)} }
 
-	gradeClass(t, append(cells[:4:4], "[solution]"+read+name), map[string]student{
+	gradeClass(t, dir, append(cells[:4:4], "[solution]"+read+name), map[string]student{
 		"right":       answer("passed | passed", "type Store struct{ mu sync.Mutex }\n"+read+name),
 		"half":        answer("not started | passed", name),
 		"broken half": answer("passed | failing: it does not compile.*", read+"func (*Store) Name() string { x }"),
 	})
-	assert.NoFileExists(t, "data")
+	assert.NoFileExists(t, dir+"/data")
 }
 
 func TestGradeRefusesToStart(t *testing.T) {
-	enterCourse(t)
-	writeNotebook(t, "a.ipynb", half)
+	dir := newCourse(t)
+	writeNotebook(t, dir+"/a.ipynb", half)
 	for want, cells := range map[string][]string{
 		"no one is graded: wrong half":  {halfStub, checkHalf, "[solution]" + wrongHalf},
 		"no one is graded: write it":    {halfStub, checkHalf},
@@ -239,14 +244,14 @@ func TestGradeRefusesToStart(t *testing.T) {
 			"[hidden]" + checkOf("half(two())"),
 		},
 	} {
-		writeNotebook(t, "hw.ipynb", cells...)
-		_, err := Grade(t.Context(), "hw.ipynb", []string{"a.ipynb"}, func(int, int) {})
+		writeNotebook(t, dir+"/hw.ipynb", cells...)
+		_, err := Grade(t.Context(), dir+"/hw.ipynb", []string{dir + "/a.ipynb"}, func(int, int) {})
 		assert.ErrorContains(t, err, want)
 	}
 }
 
 func TestCheckHandout(t *testing.T) {
-	enterCourse(t)
+	dir := newCourse(t)
 	const other = "[solution]func half(n int) int { return n >> 1 }"
 	for want, cells := range map[string][]string{
 		"":                                 teacher,
@@ -254,7 +259,7 @@ func TestCheckHandout(t *testing.T) {
 		"which is only in a cell tagged":   {halfStub, "[hidden]const four = 4", checkOf("half(four)"), other},
 		"does not build without the cells": {halfStub, other + "\nconst four = 4", checkOf("half(four)")},
 	} {
-		a, err := Load(writeNotebook(t, "hw.ipynb", cells...))
+		a, err := Load(writeNotebook(t, dir+"/hw.ipynb", cells...))
 		require.NoError(t, err, want)
 		if err := a.CheckHandout(t.Context()); want == "" {
 			assert.NoError(t, err)

@@ -13,7 +13,7 @@ import (
 
 // Each answer notes its runs in a file. The slow one reaches a limit of package lab in its first.
 func TestAnAnswerThatTimesOutRunsAgainAlone(t *testing.T) {
-	enterCourse(t)
+	dir := newCourse(t)
 	runs := filepath.Join(t.TempDir(), "runs")
 	answer := func(name string) string {
 		return fmt.Sprintf(`func a() {
@@ -25,12 +25,12 @@ func TestAnAnswerThatTimesOutRunsAgainAlone(t *testing.T) {
 }`, runs, name)
 	}
 	stub := fmt.Sprintf("import %q\n", labPackage) + stubOf("a()")
-	writeNotebook(t, "hw.ipynb", stub, checkOf("a()"), "[solution]func a() {}")
-	writeNotebook(t, "class/1.ipynb", answer("slow"), checkOf("a()"))
-	writeNotebook(t, "class/2.ipynb", answer("quick"), checkOf("a()"))
+	writeNotebook(t, dir+"/hw.ipynb", stub, checkOf("a()"), "[solution]func a() {}")
+	writeNotebook(t, dir+"/class/1.ipynb", answer("slow"), checkOf("a()"))
+	writeNotebook(t, dir+"/class/2.ipynb", answer("quick"), checkOf("a()"))
 
 	var done []int
-	report, err := Grade(t.Context(), "hw.ipynb", []string{"class"}, func(n, _ int) { done = append(done, n) })
+	report, err := Grade(t.Context(), dir+"/hw.ipynb", []string{dir + "/class"}, func(n, _ int) { done = append(done, n) })
 	require.NoError(t, err)
 	assert.Equal(t, "passed", summary(report.Students[0]))
 	assert.Equal(t, "passed", summary(report.Students[1]))

@@ -15,16 +15,23 @@ import (
 
 var labPackage = nbtest.ModulePath() + "/engine/lab"
 
-// enterCourse makes a module that can import Logbook the working directory.
-func enterCourse(t *testing.T) {
+func TestMain(m *testing.M) {
+	os.Setenv("GOPROXY", "off")
+	os.Setenv("GOWORK", "auto")
+	m.Run()
+}
+
+// newCourse returns the directory of a module that can import Logbook, and makes the test parallel.
+func newCourse(t *testing.T) string {
+	t.Parallel()
 	testcache.DependOnCheckout()
 	checkout, err := filepath.Abs("../../..")
 	require.NoError(t, err)
-	t.Chdir(t.TempDir())
-	t.Setenv("GOPROXY", "off")
-	t.Setenv("GOWORK", "auto")
-	writeFile(t, "go.mod", "module course\n\ngo 1.27\n")
-	writeFile(t, "go.work", fmt.Sprintf("go 1.27.0\n\nuse .\nuse %q\n", checkout))
+
+	dir := t.TempDir()
+	writeFile(t, dir+"/go.mod", "module course\n\ngo 1.27\n")
+	writeFile(t, dir+"/go.work", fmt.Sprintf("go 1.27.0\n\nuse .\nuse %q\n", checkout))
+	return dir
 }
 
 func writeFile(t *testing.T, name, text string) {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"os"
 	"os/exec"
 	"regexp"
 	"slices"
@@ -15,11 +16,12 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The oracle of Grade is a plain Go program with all of a submission's declarations, the last
-// version of each, and the teacher's checks. It shares no code with the grader.
+// The oracle of Grade goes through a submission's cells, and runs their commands and statements. It
+// ends with a plain Go program of the declarations that are left, and the teacher's checks. It shares
+// no code with the grader.
 
 var (
-	firstSeed = flag.Uint64("first", 6, "the first seed of TestMarksEqualAPlainRun")
+	firstSeed = flag.Uint64("first", 48, "the first seed of TestMarksEqualAPlainRun")
 	seedCount = flag.Uint64("seeds", 3, "its number of submissions")
 )
 
@@ -89,16 +91,67 @@ func checkOdd() error {
 
 var fillsHidden = []string{"func init() { addOdd() }", "var _ = addOdd()", "var count = addOdd()"}
 
-// A sample is the cells of a generated submission.
+// A twist is what a student adds between the answer and the check.
+type twist struct {
+	cells   []string
+	inCheck string // the statements before the call of lab.Grade
+	doubts  doubts
+}
+
+// doubts says which answers may rightly get the mark unclear.
+type doubts int
+
+const (
+	none doubts = iota
+	wrongOnes
+	all
+)
+
+const (
+	needsFile  = "func half(n int) int { b, _ := os.ReadFile(`one`); return f5(n) * min(1, len(b)) }"
+	hatesFile  = "func half(n int) int { b, _ := os.ReadFile(`one`); return f5(n) + len(b) }"
+	needsEnv   = "func half(n int) int { return f5(n) * len(os.Getenv(`ONE`)) }"
+	writesFile = "os.WriteFile(`./one`, []byte{1}, 0o600)"
+)
+
+// Their number is odd, so that successive seeds give each one a right and a wrong answer.
+var twists = []twist{
+	{},
+	{cells: []string{"func half(n int) int { return 0 }", "func half(n int) int { return f5(n) }"}},
+	{cells: []string{"func f0(n int) int { return n - n/2 }"}},
+	{cells: []string{oracleStub}, doubts: all},
+	{cells: []string{"func init() { unused() }"}, doubts: all},
+
+	{cells: []string{"%%\n" + writesFile}, inCheck: "fmt.Println(1)"},
+	{cells: []string{hatesFile, "!ls -l", "%%\nfmt.Println(half(2))"}},
+	{cells: []string{"%rm unused half", "func half(n int) int { return f5(n) }"}},
+	{cells: []string{"%rm f2"}, doubts: all},
+	{cells: []string{"%rm init _"}, doubts: all},
+	{cells: []string{"%reset"}, doubts: all},
+	{cells: []string{hatesFile, "%%\nos.WriteFile(`two`, nil, 0o600)"}, doubts: wrongOnes},
+	{cells: []string{"%rm half"}, doubts: all},
+
+	{cells: []string{needsFile, "%%\n" + writesFile}, doubts: all},
+	{cells: []string{hatesFile, "func setUp() { " + writesFile + " }", "%%\nsetUp()"}, doubts: all},
+	{cells: []string{needsFile, "!echo > one"}, doubts: all},
+	{cells: []string{hatesFile, "%%sh\necho > one"}, doubts: all},
+	{cells: []string{needsFile, "%%writefile one\n1"}, doubts: all},
+	{cells: []string{needsEnv, "%env ONE 1"}, doubts: all},
+	{cells: []string{needsEnv}, inCheck: "os.Setenv(`ONE`, `1`)", doubts: all},
+	{cells: []string{"var one int", "func half(n int) int { return f5(n) * one }"}, inCheck: "one = 1", doubts: all},
+}
+
+// A sample is a generated submission.
 type sample struct {
-	styles      []string
-	cells       []string
-	hasConflict bool // the grader and a plain run may rightly differ
+	twist
+	styles       []string
+	cells        []string
+	mayBeUnclear bool
 }
 
 func newSample(seed uint64) (s sample) {
 	r := rand.New(rand.NewPCG(seed, 0))
-	results := []string{"n / 2", "n >> 1", "(n + 1) / 2", "n"}
+	results := []string{"n / 2", "(n + 1) / 2", "n >> 1", "n"}
 	s.cells = []string{"func f0(n int) int { return " + results[seed%4] + " }"}
 
 	names := slices.Sorted(maps.Keys(styles))
@@ -110,28 +163,21 @@ func newSample(seed uint64) (s sample) {
 	s.cells = append(s.cells, "func half(n int) int { return f5(n) }", "func unused() { panic(1) }")
 	r.Shuffle(len(s.cells), func(i, j int) { s.cells[i], s.cells[j] = s.cells[j], s.cells[i] })
 
-	switch r.IntN(12) {
-	case 0, 1:
-		s.cells = slices.Insert(s.cells, 0, "func half(n int) int { return 0 }") // a draft
-	case 2:
-		s.cells = append(s.cells, "func f0(n int) int { return "+results[r.IntN(4)]+" }")
-	case 3:
-		s.cells, s.hasConflict = append(s.cells, oracleStub), true
-	case 4:
-		s.cells, s.hasConflict = append(s.cells, "func init() { unused() }"), true
-	}
+	s.twist = twists[seed%uint64(len(twists))]
+	s.cells = append(s.cells, s.twist.cells...)
+	s.mayBeUnclear = s.doubts == all || (s.doubts == wrongOnes && seed%2 == 1)
 	return s
 }
 
 var (
-	declaredName = regexp.MustCompile(`^(?:func|var|type) (\w+)`)
+	declaredName = regexp.MustCompile(`(?m)^(?:func|var|type) (\w+)`)
 	verdict      = regexp.MustCompile(`(?m)^(PASSED|FAILING|NOT STARTED)`)
 )
 
-// plainMark runs some declarations with the checks, and returns "" if it gets no verdicts.
-func plainMark(t *testing.T, cells []string) Status {
+// plainProgram returns a program with the last version of each declaration.
+func plainProgram(cells []string, statements string) string {
 	imports := fmt.Sprintf("import (%q; `errors`; `fmt`; `os`; `sort`)\n", labPackage)
-	code := "var _, _, _ = fmt.Sprint, os.Exit, sort.Sort\n"
+	code := "var _, _, _, _, _ = lab.Grade, errors.New, fmt.Sprint, os.Exit, sort.Sort\n"
 	for i, cell := range cells {
 		if strings.HasPrefix(cell, "import ") {
 			line, rest, _ := strings.Cut(cell, "\n")
@@ -143,10 +189,50 @@ func plainMark(t *testing.T, cells []string) Status {
 			code += cell + "\n"
 		}
 	}
-	writeFile(t, "plain/main.go", "package main\n"+imports+code+"func main() { lab.Grade(checkHalf); lab.Grade(checkOdd) }")
+	return "package main\n" + imports + code + "func main() {\n" + statements + "\n}"
+}
 
-	out, _ := exec.Command("go", "run", "./plain").CombinedOutput() // the output shows a failure
-	switch strings.Join(verdict.FindAllString(string(out), -1), ", ") {
+// plainMark runs a sample and then the checks in dir, and returns "" if they crash without a verdict.
+func plainMark(t *testing.T, dir string, s sample, checks ...string) Status {
+	require.NoError(t, os.MkdirAll(dir, 0o755))
+	env, known := os.Environ(), []string{oracleGiven, oracleStub}
+	shell := func(script string) string {
+		cmd := exec.Command("sh", "-c", script)
+		cmd.Dir, cmd.Env = dir, env
+		out, _ := cmd.CombinedOutput() // the output shows a failure
+		return string(out)
+	}
+	run := func(statements string) string {
+		writeFile(t, dir+"/main.go", plainProgram(known, statements))
+		return shell("go run -ldflags=-s main.go")
+	}
+
+	for _, cell := range s.cells {
+		first, rest, _ := strings.Cut(cell, "\n")
+		switch words := strings.Fields(first); {
+		case first == "%%":
+			run(rest)
+		case first[0] == '!' || first == "%%sh":
+			shell(strings.TrimPrefix(cell[1:], "%sh"))
+		case words[0] == "%%writefile":
+			writeFile(t, dir+"/"+words[1], rest)
+		case words[0] == "%env":
+			env = append(env, words[1]+"="+words[2])
+		case first == "%reset":
+			known = nil
+		case words[0] == "%rm":
+			known = slices.DeleteFunc(known, func(code string) bool {
+				name := declaredName.FindStringSubmatch(code)
+				return name != nil && slices.Contains(words[1:], name[1])
+			})
+		default:
+			known = append(known, cell)
+		}
+	}
+
+	known = append(known, checks...)
+	out := run(s.inCheck + "\nlab.Grade(checkHalf)\nlab.Grade(checkOdd)")
+	switch strings.Join(verdict.FindAllString(out, -1), ", ") {
 	case "PASSED, PASSED":
 		return Passed
 	case "PASSED, FAILING":
@@ -156,7 +242,10 @@ func plainMark(t *testing.T, cells []string) Status {
 	case "NOT STARTED, NOT STARTED":
 		return NotStarted
 	}
-	require.Contains(t, string(out), "panic: 1")
+	if strings.Contains(out, "undefined: ") && s.doubts == all {
+		return Failing
+	}
+	require.Contains(t, out, "panic: ")
 	return ""
 }
 
@@ -164,33 +253,35 @@ func TestMarksEqualAPlainRun(t *testing.T) { compareWithPlainRuns(t, *firstSeed,
 
 // compareWithPlainRuns grades a class with one submission for each seed.
 func compareWithPlainRuns(t *testing.T, first, count uint64) {
-	enterCourse(t)
+	dir := newCourse(t)
 	given := fmt.Sprintf("import grader %q\n", labPackage) + oracleGiven
 	check := oracleCheck + "\n%%\ngrader.Grade(checkHalf)"
 	hidden := oracleHidden + fillsHidden[first%3]
-	writeNotebook(t, "hw.ipynb", given, oracleStub, check,
+	writeNotebook(t, dir+"/hw.ipynb", given, oracleStub, check,
 		"[solution]func half(n int) int { return n / 2 }", "[hidden]"+hidden+"\n%%\ngrader.Grade(checkOdd)")
 
 	var paths []string
 	for seed := first; seed < first+count; seed++ {
-		cells := slices.Concat([]string{given, oracleStub}, newSample(seed).cells, []string{check})
-		paths = append(paths, writeNotebook(t, fmt.Sprintf("class/%d.ipynb", seed), cells...))
+		s := newSample(seed)
+		own := strings.Replace(check, "%%", "%%\n"+s.inCheck, 1)
+		cells := slices.Concat([]string{given, oracleStub}, s.cells, []string{own})
+		paths = append(paths, writeNotebook(t, fmt.Sprintf("%s/class/%d.ipynb", dir, seed), cells...))
 	}
-	report, err := Grade(t.Context(), "hw.ipynb", paths, func(int, int) {})
+	report, err := Grade(t.Context(), dir+"/hw.ipynb", paths, func(int, int) {})
 	require.NoError(t, err)
 	require.Len(t, report.Students, len(paths))
 
 	for i, r := range report.Students {
 		s := newSample(first + uint64(i))
-		about := fmt.Sprintf("seed %s, %q: %s", r.Student, s.styles, summary(r))
-		want := plainMark(t, slices.Concat([]string{oracleGiven}, s.cells, []string{oracleCheck, hidden}))
+		about := fmt.Sprintf("seed %s, %q, %q: %s", r.Student, s.styles, s.twist.cells, summary(r))
+		want := plainMark(t, dir+"/plain"+r.Student, s, oracleCheck, hidden)
 		t.Logf("%s; a plain run: %s", about, want)
 
 		switch got := r.Marks[0].Status; {
+		case got == Unclear:
+			assert.True(t, s.mayBeUnclear && r.Notes != nil && r.Score == 0, about)
 		case want == "":
 			assert.Contains(t, summary(r), "Run All gives no verdict", about)
-		case got == Unclear:
-			assert.True(t, s.hasConflict && r.Notes != nil && r.Score == 0, about)
 		default:
 			assert.Equal(t, want, got, about)
 		}

@@ -48,8 +48,8 @@ func (p *program) sharesWithTeacher(key string) bool {
 	switch {
 	case d == nil:
 		return false
-	case s.handout.last(key) == nil:
-		return s.handout.last(d.Receiver) != nil // a method cannot be renamed
+	case s.handout.last[key] == nil:
+		return s.handout.last[d.Receiver] != nil // a method cannot be renamed
 	}
 	return d.Kind != token.VAR || !s.changed[key] || s.shared[key] || p.isPlain()
 }
@@ -66,7 +66,7 @@ func (p *program) versions() map[string]*Declaration {
 	for _, key := range slices.Concat(s.own.keys, s.handout.keys) {
 		list := s.candidates(key, p.excerpt, p.place)
 		i := slices.IndexFunc(list, func(d *Declaration) bool { return !p.rejected[d] })
-		if i >= 0 && list[i].Kind != token.IMPORT && !p.sharesWithTeacher(key) {
+		if i >= 0 && list[i].Kind != token.IMPORT && !p.sharesWithTeacher(key) && s.remover(key, p.place) == nil {
 			versions[key] = list[i]
 		}
 	}
@@ -162,7 +162,7 @@ func (p *program) code(ctx context.Context, w *nbtest.Workspace, lastLine string
 func (p *program) cCode() (code string) {
 	usesC := slices.ContainsFunc(separate(p.taken), func(d *cells.Declaration) bool { return d.Uses["C"] })
 	for _, key := range p.student.own.keys {
-		if d := p.student.own.last(key); usesC && d.Kind == token.IMPORT {
+		if d := p.student.own.last[key]; usesC && d.Kind == token.IMPORT {
 			code += d.Text + "\n\n"
 		}
 	}
@@ -174,7 +174,7 @@ func (p *program) cCode() (code string) {
 func (p *program) teachersCode() (above, below string) {
 	stub := 0
 	for key := range p.answers {
-		stub = max(stub, p.scope.last(key).Cell)
+		stub = max(stub, p.scope.last[key].Cell)
 	}
 
 	upper, lower := maps.Clone(p.needs), maps.Clone(p.needs)
@@ -210,14 +210,9 @@ func (p *program) studentImports(ctx context.Context, w *nbtest.Workspace) ([]ce
 
 	given = slices.DeleteFunc(given, func(i cells.Import) bool { return slices.Contains(p.rejectedImports, i) })
 
-	shared := map[string]bool{}
-	if p.cCode() != "" {
-		shared["C"] = true
-	}
+	shared := map[string]bool{"C": p.cCode() != ""}
 	for key := range p.needs {
-		if p.sharesWithTeacher(key) {
-			shared[key] = true
-		}
+		shared[key] = p.sharesWithTeacher(key)
 	}
 	return w.FixImports(ctx, given, render("answer", p.taken, nil)+placeholders(shared))
 }
@@ -225,7 +220,7 @@ func (p *program) studentImports(ctx context.Context, w *nbtest.Workspace) ([]ce
 // placeholders declares the names of the other side, which goimports would take for packages.
 func placeholders(keys map[string]bool) (code string) {
 	for key := range keys {
-		if !strings.Contains(key, "~") {
+		if keys[key] && !strings.Contains(key, "~") {
 			code += "var " + key + " int\n"
 		}
 	}
@@ -284,7 +279,7 @@ func (p *program) rejectErrors(output string) bool {
 		for _, d := range p.taken {
 			contains := d.Cell == cell && d.Line <= line && line <= d.Line+strings.Count(d.Text, "\n")
 			if match[1] == "answer" && contains && !p.rejected[d] {
-				p.reject(d, fmt.Sprintf("code cell %d, line %d: %s", cell, line, match[4]))
+				p.reject(d, fmt.Sprintf("cell %d, line %d: %s", cell, line, match[4]))
 			}
 		}
 	}
@@ -294,7 +289,7 @@ func (p *program) rejectErrors(output string) bool {
 
 	if matches != nil {
 		m := matches[0]
-		p.errors = append(p.errors, fmt.Sprintf("the teacher's code cell %s, line %s: %s", m[2], m[3], m[4]))
+		p.errors = append(p.errors, fmt.Sprintf("the teacher's cell %s, line %s: %s", m[2], m[3], m[4]))
 		return false
 	}
 	for _, i := range withImports(p.student.handout.imports, p.student.own.imports) {

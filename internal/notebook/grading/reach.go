@@ -31,25 +31,25 @@ func startupUses(all []*cells.Declaration) map[string]map[string]bool {
 	return uses
 }
 
-// sharesVariable reports whether two sets of names have one of some declarations' variables in
-// common. Code that runs at the start may fill such a variable, as with the cases of a check.
-func sharesVariable(a, b map[string]bool, among map[string]*Declaration) bool {
+// share reports whether two sets have a name in common that counts.
+func share(a, b map[string]bool, counts func(name string) bool) bool {
 	for name := range a {
-		if d := among[name]; b[name] && d != nil && d.Kind == token.VAR {
+		if b[name] && counts(name) {
 			return true
 		}
 	}
 	return false
 }
 
+// sharesVariable reports whether two sets of names have one of some declarations' variables in
+// common. Code that runs at the start may fill such a variable, as with the cases of a check.
+func sharesVariable(a, b map[string]bool, among map[string]*Declaration) bool {
+	return share(a, b, func(name string) bool { return among[name] != nil && among[name].Kind == token.VAR })
+}
+
 // hasAnswer reports whether one of some names is that of an answer.
 func (a *Assignment) hasAnswer(uses map[string]bool) bool {
-	for key := range a.answers {
-		if uses[key] {
-			return true
-		}
-	}
-	return false
+	return share(a.answers, uses, func(string) bool { return true })
 }
 
 // aliased returns the type for which d is an alias, or "".

@@ -6,6 +6,7 @@ import (
 	"go/parser"
 	"go/token"
 	"slices"
+	"strings"
 
 	"logbook/internal/notebook/cells"
 )
@@ -24,23 +25,20 @@ func rename(text string, names map[string]string) string {
 	}
 
 	isMember := map[*ast.Ident]bool{file.Name: true}
-	var found []*ast.Ident
+	var b strings.Builder
+	copied := 0
 	for node := range ast.Preorder(file) {
 		for _, name := range memberNames(node) {
 			isMember[name] = true
 		}
 		name, ok := node.(*ast.Ident)
 		if ok && names[name.Name] != "" && (!isMember[name] || names["."+name.Name] != "") {
-			found = append(found, name)
+			at := int(name.Pos()-file.FileStart) - len(header)
+			b.WriteString(text[copied:at] + names[name.Name])
+			copied = at + len(name.Name)
 		}
 	}
-
-	slices.SortFunc(found, func(a, b *ast.Ident) int { return int(b.Pos() - a.Pos()) })
-	for _, name := range found {
-		at := int(name.Pos()-file.FileStart) - len(header)
-		text = text[:at] + names[name.Name] + text[at+len(name.Name):]
-	}
-	return text
+	return b.String() + text[copied:]
 }
 
 // embeds reports whether a struct in some declarations has a field that is named after a type.
@@ -92,7 +90,8 @@ func memberNames(node ast.Node) (names []*ast.Ident) {
 }
 
 // changedNames returns the variables that some code assigns to, clears, or takes the address of.
-func changedNames(code ast.Node) (names []string) {
+func changedNames(code ast.Node) map[string]bool {
+	names := map[string]bool{}
 	for node := range ast.Preorder(code) {
 		var targets []ast.Expr
 		switch node := node.(type) {
@@ -115,7 +114,7 @@ func changedNames(code ast.Node) (names []string) {
 		for _, target := range targets {
 			for part := range ast.Preorder(target) {
 				if name, ok := part.(*ast.Ident); ok { // the first is the variable, as in a.b[i]
-					names = append(names, name.Name)
+					names[name.Name] = true
 					break
 				}
 			}

@@ -31,6 +31,6 @@ const (
 	Failing       Status = "failing"
 	FailingHidden Status = "failing hidden" // the check that students see passes
 	NotStarted    Status = "not started"
-	Unclear       Status = "unclear"    // the answer by itself and the whole notebook get different verdicts
+	Unclear       Status = "unclear"    // the whole notebook may get another verdict than the answer by itself
 	NotGraded     Status = "not graded" // the notebook is missing or cannot be read
 )

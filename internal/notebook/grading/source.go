@@ -2,6 +2,7 @@ package grading
 
 import (
 	"fmt"
+	"go/ast"
 	"regexp"
 	"slices"
 	"strings"
@@ -17,19 +18,26 @@ const (
 	HiddenTag   = "hidden"
 )
 
-// A Cell is the Go code of a cell, or as much of it as can be parsed.
+// A Cell is a cell of any type, with as much of its Go code as can be parsed.
 type Cell struct {
-	Index        int // among all cells, from 0
+	ipynb.Cell
 	Declarations []*Declaration
 
-	number               int // among the cells that have code, from 1
+	number               int // among all cells, from 1, as in JupyterLab's status bar
+	step                 int // among the cells that have code, as package nbtest counts; or 0
 	isSolution, isHidden bool
+	commands             []cells.Command // a cell such as %%bash is one command
 	imports              []cells.Import
 	main                 *cells.Syntax // nil if it has no statements
 	mainError            string        // why its statements do not parse
 }
 
 func (c *Cell) isHandedOut() bool { return !c.isSolution && !c.isHidden }
+
+// declares reports whether the cell has a declaration with one of some keys.
+func (c *Cell) declares(keys map[string]bool) bool {
+	return slices.ContainsFunc(c.Declarations, func(d *Declaration) bool { return keys[d.Keys[0]] })
+}
 
 // A Declaration is a top-level declaration in a cell.
 type Declaration struct {
@@ -45,7 +53,7 @@ func (d *Declaration) Name() string { return displayName(d.Keys[0]) }
 func (d *Declaration) describe(key string) string {
 	if d.Names == nil && d.Receiver == "" {
 		word, _, _ := strings.Cut(key, "~")
-		return fmt.Sprintf("%s in code cell %d", word, d.Cell)
+		return fmt.Sprintf("%s in cell %d", word, d.Cell)
 	}
 	return displayName(key)
 }
@@ -55,21 +63,19 @@ func displayName(key string) string { return strings.Replace(key, "~", ".", 1) }
 // MentionsYourTurn reports whether the declaration's code uses lab.YourTurn.
 func (d *Declaration) MentionsYourTurn() bool { return cells.MentionsYourTurn(d.Uses) }
 
-// ReadCells returns the cells that have code.
+// ReadCells returns all cells of a notebook.
 func ReadCells(n *ipynb.Notebook) (list []*Cell) {
-	inits := map[string]int{}
+	inits, steps := map[string]int{}, 0
 	for i, source := range n.Cells {
-		if !source.HasCode() {
-			continue
-		}
 		c := &Cell{
-			Index: i, number: len(list) + 1,
+			Cell: source, number: i + 1,
 			isSolution: source.HasTag(SolutionTag), isHidden: source.HasTag(HiddenTag),
 		}
 		list = append(list, c)
-
-		if words, _ := cells.CellMagic(source.Text()); words == nil && !source.HasTag("skip-execution") {
-			c.read(source.Text())
+		if c.HasCode() {
+			steps++
+			c.step = steps
+			c.read()
 		}
 
 		// As in the kernel, equal init functions all run.
@@ -83,9 +89,16 @@ func ReadCells(n *ipynb.Notebook) (list []*Cell) {
 	return list
 }
 
-func (c *Cell) read(text string) {
-	if err := c.add(text); err != nil {
-		c.addInParts(text)
+func (c *Cell) read() {
+	switch words, _ := cells.CellMagic(c.Text()); {
+	case c.HasTag("skip-execution"):
+	case words != nil:
+		c.commands = []cells.Command{{Text: c.Text()}}
+	default:
+		c.commands = cells.Split(c.Text()).Commands
+		if err := c.add(c.Text()); err != nil {
+			c.addInParts(c.Text())
+		}
 	}
 }
 
@@ -127,7 +140,7 @@ func (c *Cell) addInParts(text string) {
 		err := c.add(strings.Repeat("\n", linesAbove) + part)
 		if isMain {
 			if err != nil {
-				c.mainError = fmt.Sprintf("code cell %d, %v", c.number, err)
+				c.mainError = fmt.Sprintf("cell %d, %v", c.number, err)
 			}
 			return
 		}
@@ -137,14 +150,24 @@ func (c *Cell) addInParts(text string) {
 			d.Uses = map[string]bool{"YourTurn": strings.Contains(nbtest.Tokens(part), " YourTurn\n")}
 			c.Declarations = append(c.Declarations, &Declaration{
 				Declaration: d, tokens: nbtest.Tokens(part),
-				syntaxError: fmt.Sprintf("code cell %d, %v", c.number, err),
+				syntaxError: fmt.Sprintf("cell %d, %v", c.number, err),
 			})
 		}
 	}
 }
 
-// statements returns a cell's statements as a function that nothing calls, or nil.
-func (c *Cell) statements() *Declaration {
+// statements returns the statements of the cell's main function.
+func (c *Cell) statements() []ast.Stmt {
+	if c.main == nil {
+		return nil
+	}
+	return c.main.Main.Body.List
+}
+
+func (c *Cell) tokens(s ast.Stmt) string { return nbtest.Tokens(c.main.Text(s)) }
+
+// mainAsFunction returns a cell's statements as a function that nothing calls, or nil.
+func (c *Cell) mainAsFunction() *Declaration {
 	d := &cells.Declaration{Keys: []string{fmt.Sprint("main~", c.number)}, Cell: c.number}
 	if x := c.main; x != nil {
 		d.Text, d.Line, d.Uses = "func _() "+x.Text(x.Main.Body), x.Line(x.Main.Body.Pos()), cells.Uses(x.Main.Body)
@@ -157,51 +180,38 @@ func (c *Cell) statements() *Declaration {
 // A scope holds every version of the declarations in some cells.
 type scope struct {
 	versions map[string][]*Declaration // by key, in the order of the cells
+	last     map[string]*Declaration   // the last of those versions
 	keys     []string                  // in the order of their first versions
-	methods  map[string][]string       // the keys of each type's methods
 	imports  []cells.Import
 	cells    []*Cell
+	actions  map[string]bool // the texts of the commands, and the tokens of the statements
 }
 
 func newScope(list []*Cell, includes func(*Cell) bool) *scope {
-	s := &scope{versions: map[string][]*Declaration{}, methods: map[string][]string{}}
+	s := &scope{versions: map[string][]*Declaration{}, last: map[string]*Declaration{}, actions: map[string]bool{}}
 	for _, c := range list {
 		if !includes(c) {
 			continue
 		}
 		s.cells = append(s.cells, c)
 		s.imports = withImports(s.imports, c.imports)
+		for _, command := range c.commands {
+			s.actions[command.Text] = true
+		}
+		for _, statement := range c.statements() {
+			s.actions[c.tokens(statement)] = true
+		}
 
 		for _, d := range c.Declarations {
 			for _, key := range d.Keys {
 				if s.versions[key] == nil {
 					s.keys = append(s.keys, key)
 				}
-				if s.versions[key] == nil && d.Receiver != "" {
-					s.methods[d.Receiver] = append(s.methods[d.Receiver], key)
-				}
-				s.versions[key] = append(s.versions[key], d)
+				s.versions[key], s.last[key] = append(s.versions[key], d), d
 			}
 		}
 	}
 	return s
-}
-
-// last returns the last version of a declaration, or nil.
-func (s *scope) last(key string) *Declaration {
-	if versions := s.versions[key]; versions != nil {
-		return versions[len(versions)-1]
-	}
-	return nil
-}
-
-// lastVersions returns the last version of each declaration, by key.
-func (s *scope) lastVersions() map[string]*Declaration {
-	versions := map[string]*Declaration{}
-	for _, key := range s.keys {
-		versions[key] = s.last(key)
-	}
-	return versions
 }
 
 // has reports whether some version of a declaration has the same code as d.

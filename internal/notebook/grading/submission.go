@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"logbook/internal/notebook/ipynb"
-	"logbook/internal/notebook/nbtest"
 )
 
 // maxCode limits the code in a submission, and so the work that it causes.
@@ -19,7 +18,6 @@ type submission struct {
 	own     *scope
 	changed map[string]bool // the variables that the student's own code changes
 	removed map[string]bool // the handout's init functions that the student has edited or deleted
-	file    *ipynb.Notebook
 }
 
 func (a *Assignment) readSubmission(path string) (*submission, error) {
@@ -41,36 +39,30 @@ func (a *Assignment) readSubmission(path string) (*submission, error) {
 	// The student's own statements never run, but the kernel forgets a cell if they do not compile.
 	list := ReadCells(n)
 	for _, c := range list {
-		d := c.statements()
-		isSame := func(own *Cell) bool { return own.main != nil && own.statements().tokens == d.tokens }
+		d := c.mainAsFunction()
+		isSame := func(own *Cell) bool { return own.main != nil && own.mainAsFunction().tokens == d.tokens }
 		if d != nil && !slices.ContainsFunc(a.cells, isSame) {
 			c.Declarations = append(c.Declarations, d)
 		}
 	}
-
-	s := a.newSubmission(list, func(*Cell) bool { return true })
-	s.file = n
-	return s, nil
+	return a.newSubmission(list, func(*Cell) bool { return true }), nil
 }
 
 func (a *Assignment) newSubmission(list []*Cell, includes func(*Cell) bool) *submission {
 	s := &submission{Assignment: a, cells: list, own: newScope(list, includes), changed: map[string]bool{}}
 	for key, versions := range s.own.versions {
 		for _, d := range versions {
-			if d.Node == nil || a.handout.has(key, d) {
-				continue
-			}
-			for _, name := range changedNames(d.Node) {
-				s.changed[name] = true
+			if d.Node != nil && !a.handout.has(key, d) {
+				maps.Copy(s.changed, changedNames(d.Node))
 			}
 		}
 	}
 
 	// A student who lacks the variables too gets them from the handout, and they must be filled.
 	s.removed = map[string]bool{}
-	for key, uses := range startupUses(separate(a.handout.lastVersions())) {
-		s.removed[key] = a.handout.last(key).Names == nil && s.own.last(key) == nil &&
-			sharesVariable(uses, uses, s.own.lastVersions())
+	for key, uses := range startupUses(separate(a.handout.last)) {
+		s.removed[key] = a.handout.last[key].Names == nil && s.own.last[key] == nil &&
+			sharesVariable(uses, uses, s.own.last)
 	}
 	return s
 }
@@ -87,7 +79,7 @@ func (s *submission) candidates(key string, e *excerpt, place int) []*Declaratio
 			return max(0, d.Cell-place)
 		case s.handout.has(key, d):
 			return 2
-		case !s.answers[key] && s.answersOnlyOthers(s.cells[d.Cell-1], e):
+		case !s.answers[key] && s.cells[d.Cell-1].declares(s.answers) && !s.cells[d.Cell-1].declares(e.answers):
 			return 1
 		}
 		return 0
@@ -96,21 +88,10 @@ func (s *submission) candidates(key string, e *excerpt, place int) []*Declaratio
 	list := slices.Clone(s.own.versions[key])
 	slices.Reverse(list)
 	slices.SortStableFunc(list, func(a, b *Declaration) int { return rank(a) - rank(b) })
-	if given := s.handout.last(key); given != nil && !s.removed[key] {
+	if given := s.handout.last[key]; given != nil && !s.removed[key] {
 		list = append(list, given)
 	}
 	return list
-}
-
-// answersOnlyOthers reports whether a cell has answers, but none that e uses.
-func (s *submission) answersOnlyOthers(c *Cell, e *excerpt) (others bool) {
-	for _, d := range c.Declarations {
-		if e.answers[d.Keys[0]] {
-			return false
-		}
-		others = others || s.answers[d.Keys[0]]
-	}
-	return others
 }
 
 // hasStarted reports whether the student has changed one of an exercise's tasks.
@@ -126,21 +107,11 @@ func (s *submission) hasChanged(key string) bool {
 
 // hasEdited reports whether the student has changed a declaration that was handed out.
 func (s *submission) hasEdited(key string) bool {
-	return s.removed[key] || (s.handout.last(key) != nil && s.hasChanged(key))
+	return s.removed[key] || (s.handout.last[key] != nil && s.hasChanged(key))
 }
 
 // edits returns what the student has changed of an exercise's visible checks.
 func (s *submission) edits(e *exercise) (edits []string) {
-	written := map[string]bool{}
-	for _, c := range s.cells {
-		if c.main == nil {
-			continue
-		}
-		for _, statement := range c.main.Main.Body.List {
-			written[nbtest.Tokens(c.main.Text(statement))] = true
-		}
-	}
-
 	for _, k := range e.checks {
 		for _, key := range slices.Sorted(maps.Keys(k.needs)) {
 			if s.hasEdited(key) {
@@ -148,7 +119,7 @@ func (s *submission) edits(e *exercise) (edits []string) {
 			}
 		}
 
-		isMissing := func(tokens string) bool { return !written[tokens] }
+		isMissing := func(tokens string) bool { return !s.own.actions[tokens] }
 		if !k.isHidden && s.hasStarted(e) && slices.ContainsFunc(k.inputs, isMissing) {
 			edits = append(edits, "edited or removed "+k.code())
 		}

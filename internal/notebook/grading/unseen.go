@@ -7,8 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"logbook/internal/notebook/cells"
-	"logbook/internal/notebook/ipynb"
+	"logbook/internal/spelling"
 )
 
 // unseenWork returns notes on work for an exercise that the student has handed in, but that was not
@@ -16,35 +15,33 @@ import (
 func (s *submission) unseenWork(e entry, x *exercise) (notes []string) {
 	for _, name := range e.others {
 		other, err := s.readSubmission(filepath.Join(e.folder, name))
-		if err == nil && other.hasStarted(x) && !other.hasSameCodeAs(s) {
+		isNew := func(key string) bool { return !s.own.has(key, other.own.last[key]) }
+		if err == nil && other.hasStarted(x) && slices.ContainsFunc(other.own.keys, isNew) {
 			notes = append(notes, fmt.Sprintf("%s has an answer to %s too, which was not graded", name, x.name))
 		}
 	}
 
-	for i, c := range s.file.Cells {
-		if s.isTeachers(c) {
+	for _, c := range s.cells {
+		isSame := func(own *Cell) bool { return own.Type == c.Type && own.Text() == c.Text() && !own.isSolution }
+		if slices.ContainsFunc(s.Assignment.cells, isSame) {
 			continue
 		}
 		if (c.Type != "code" || !s.hasStarted(x)) && s.quotesAnswer(c.Text(), x) {
 			notes = append(notes, fmt.Sprintf("cell %d (%s) has an answer to %s that does not run as code",
-				i+1, c.Type, x.name))
+				c.number, c.Type, x.name))
 		}
-		if c.Type == "code" && s.hasStarted(x) && s.hasOwnCommand(c.Text()) {
-			notes = append(notes, "graded without the student's own % and ! commands")
+	}
+
+	for _, task := range x.tasks {
+		for _, key := range s.own.keys {
+			isSimilar := spelling.Distance(strings.ToLower(key), strings.ToLower(task)) <= min(2, (len(task)-1)/2)
+			if isSimilar && s.handout.last[key] == nil && !s.hasChanged(task) {
+				notes = append(notes, fmt.Sprintf("cell %d has %s, which may be meant as %s",
+					s.own.last[key].Cell, displayName(key), displayName(task)))
+			}
 		}
 	}
 	return notes
-}
-
-// hasSameCodeAs reports whether another submission has all of the declarations of s.
-func (s *submission) hasSameCodeAs(other *submission) bool {
-	return !slices.ContainsFunc(s.own.keys, func(key string) bool { return !other.own.has(key, s.own.last(key)) })
-}
-
-func (a *Assignment) isTeachers(c ipynb.Cell) bool {
-	return slices.ContainsFunc(a.notebook.Cells, func(own ipynb.Cell) bool {
-		return own.Type == c.Type && own.Text() == c.Text() && !own.HasTag(SolutionTag)
-	})
 }
 
 var (
@@ -63,16 +60,5 @@ func (s *submission) quotesAnswer(text string, x *exercise) bool {
 		head, _, _ := strings.Cut(d.Text, "\n")
 		isWritten := strings.ContainsAny(head, "{=") && !d.MentionsYourTurn() && !s.handout.has(key, d)
 		return isWritten && slices.Contains(x.tasks, key)
-	})
-}
-
-// hasOwnCommand reports whether a cell has a command that the teacher's lack, and that an answer
-// may depend on.
-func (a *Assignment) hasOwnCommand(text string) bool {
-	return slices.ContainsFunc(cells.Split(text).Commands, func(c cells.Command) bool {
-		name, _ := c.Magic()
-		isGiven := func(own ipynb.Cell) bool { return strings.Contains(own.Text(), c.Text) }
-		return !slices.Contains([]string{"%", "main", "exec", "args", "test", "ls"}, name) &&
-			!slices.ContainsFunc(a.notebook.Cells, isGiven)
 	})
 }

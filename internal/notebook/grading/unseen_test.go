@@ -37,7 +37,10 @@ func TestUnseenWork(t *testing.T) {
 		{"cell 1 (code)" + unrun, []string{stub + "\n// func a() int { return 2 }"}, nil},
 		{"cell 2 (code)" + unrun, []string{stub, "%%\n" + answer}, nil},
 		{"cell 2 (code)" + unrun, []string{stub, "%%\na := func() int { return 1 }\nprintln(a())"}, nil},
-		{"graded without the student's own % and ! commands", []string{"%env A 2", answer}, nil},
+
+		{"cell 3 has A, which may be meant as a", []string{task, stub, "func A() int { return 1 }"}, nil},
+		{"", []string{stub, "func b() int { return 1 }"}, nil},
+		{"", []string{answer, "func A() int { return 1 }"}, nil},
 	} {
 		dir := t.TempDir()
 		s, err := assignment.readSubmission(writeNotebook(t, dir+"/hw.ipynb", c.cells...))
@@ -47,5 +50,22 @@ func TestUnseenWork(t *testing.T) {
 		e := entry{folder: dir, others: []string{"hw-Copy1.ipynb"}}
 		notes := s.unseenWork(e, assignment.group(assignment.checks)[0])
 		assert.Equal(t, c.want, strings.Join(notes, "; "), c.cells)
+	}
+}
+
+func TestMisspelledAnswer(t *testing.T) {
+	stub := "type Log struct{}\nfunc (Log) Reads() {}\n" + stubOf("(Log) Read()") + "\n" + stubOf("halve()")
+	a, err := load(t, stub, checkOf("halve(); Log{}.Read()"))
+	require.NoError(t, err)
+
+	for code, want := range map[string]string{
+		"func hlave() {}":      "cell 2 has hlave, which may be meant as halve",
+		"var Half = func() {}": "cell 2 has Half, which may be meant as halve",
+		"func (Log) read() {}": "cell 2 has Log.read, which may be meant as Log.Read",
+		"func helper() {}":     "",
+	} {
+		s, err := a.readSubmission(writeNotebook(t, t.TempDir()+"/hw.ipynb", stub, code))
+		require.NoError(t, err)
+		assert.Equal(t, want, strings.Join(s.unseenWork(entry{}, a.group(a.checks)[0]), "; "), code)
 	}
 }

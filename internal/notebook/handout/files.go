@@ -13,7 +13,7 @@ import (
 // findNotebooks returns the paths of the notebooks below root, relative to it. It skips the
 // directory except, links to directories, and hidden entries such as Jupyter's checkpoints.
 func findNotebooks(root, except string) (names []string, err error) {
-	err = walk(root, func(name string, e fs.DirEntry) (enter bool) {
+	err = walk(root, ".", func(name string, e fs.DirEntry) (enter bool) {
 		if strings.HasPrefix(e.Name(), ".") {
 			return false
 		}
@@ -32,7 +32,7 @@ func otherEntries(root string, names []string, except string) (paths []string, e
 		return nil, nil
 	}
 
-	err = walk(root, func(name string, e fs.DirEntry) (enter bool) {
+	err = walk(root, ".", func(name string, e fs.DirEntry) (enter bool) {
 		isBelow := func(n string) bool { return strings.HasPrefix(n, name+string(filepath.Separator)) }
 		if slices.Contains(names, name) || slices.ContainsFunc(names, isBelow) {
 			return true
@@ -45,22 +45,15 @@ func otherEntries(root string, names []string, except string) (paths []string, e
 	return paths, err
 }
 
-// walk visits the entries below root, which may itself be a link, by their relative paths.
-func walk(root string, visit func(name string, e fs.DirEntry) (enter bool)) error {
-	root += string(filepath.Separator)
-	return filepath.WalkDir(root, func(path string, e fs.DirEntry, err error) error {
-		if err != nil || path == root {
-			return err
+// walk visits the entries below a directory of root, by their paths relative to root.
+func walk(root, dir string, visit func(name string, e fs.DirEntry) (enter bool)) error {
+	entries, err := os.ReadDir(filepath.Join(root, dir))
+	for _, e := range entries {
+		if name := filepath.Join(dir, e.Name()); err == nil && visit(name, e) && e.IsDir() {
+			err = walk(root, name, visit)
 		}
-		name, err := filepath.Rel(root, path)
-		if err != nil {
-			return err
-		}
-		if enter := visit(name, e); e.IsDir() && !enter {
-			return fs.SkipDir
-		}
-		return nil
-	})
+	}
+	return err
 }
 
 func sameFile(a, b string) bool {

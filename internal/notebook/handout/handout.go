@@ -49,24 +49,19 @@ func Write(ctx context.Context, in, out string) (Result, error) {
 		return Result{}, errors.New("the output path is empty; name a notebook or a directory")
 	}
 
-	var r Result
+	plan := planFile
 	if info.IsDir() {
-		r, err = planDirectory(in, out)
-	} else {
-		r, err = planFile(in, out)
+		plan = planDirectory
 	}
+	r, err := plan(in, out)
 	if err != nil {
 		return Result{}, err
 	}
 
-	if err := checkTargets(r.Copies); err != nil {
+	if err := checkEach(r.Copies, func(c Copy) error { return checkTarget(c.Path, r.Copies) }); err != nil {
 		return Result{}, err
 	}
-	var errs []error
-	for _, c := range r.Copies {
-		errs = append(errs, prove(ctx, c.source, c.Notebook))
-	}
-	if err := errors.Join(errs...); err != nil {
+	if err := checkEach(r.Copies, func(c Copy) error { return prove(ctx, c.source, c.Notebook) }); err != nil {
 		return Result{}, err
 	}
 
@@ -175,46 +170,44 @@ func newCopy(n *ipynb.Notebook, path, target string) (c Copy, err error) {
 	return c, err
 }
 
-// checkTargets returns an error for each copy that would replace someone's work.
-func checkTargets(copies []Copy) error {
-	var errs []error
-	for _, c := range copies {
-		if problem, err := targetProblem(c.Path, copies); problem != "" {
-			errs = append(errs, fmt.Errorf("%s %s; write the copy elsewhere", c.Path, problem))
-		} else {
-			errs = append(errs, err)
-		}
-	}
-	return errors.Join(errs...)
-}
-
-func targetProblem(path string, copies []Copy) (string, error) {
+// checkTarget returns an error if a copy at path would replace someone's work.
+func checkTarget(path string, copies []Copy) error {
 	info, err := os.Lstat(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return "", nil
+		return nil
 	}
 	if err != nil {
-		return "", err
+		return err
 	}
 
+	refuse := func(problem string) error { return fmt.Errorf("%s %s; write the copy elsewhere", path, problem) }
 	for _, c := range copies {
 		if sameFile(path, c.Notebook) {
-			return "is the input " + c.Notebook, nil
+			return refuse("is the input " + c.Notebook)
 		}
 	}
 	if !info.Mode().IsRegular() {
-		return "is not a regular file", nil
+		return refuse("is not a regular file")
 	}
 
 	switch n, err := ipynb.Read(path); {
 	case errors.Is(err, fs.ErrPermission):
-		return "", err
+		return err
 	case err != nil || n.Metadata[digestKey] == nil:
-		return "exists, and is not a copy that this command wrote", nil
+		return refuse("exists, and is not a copy that this command wrote")
 	case n.Metadata[digestKey] != digest(n):
-		return "has been edited since it was written, so it is kept", nil
+		return refuse("has been edited since it was written, so it is kept")
 	}
-	return "", nil
+	return nil
+}
+
+// checkEach returns the errors of all items.
+func checkEach[T any](items []T, check func(T) error) error {
+	var errs []error
+	for _, item := range items {
+		errs = append(errs, check(item))
+	}
+	return errors.Join(errs...)
 }
 
 func isNotebook(path string) bool { return strings.EqualFold(filepath.Ext(path), ".ipynb") }

@@ -39,7 +39,7 @@ func checkMarks(n *ipynb.Notebook, path string) error {
 		}
 		if problem != "" && !isRemoved(c) {
 			errs = append(errs, fmt.Errorf("%s %s; tag it %q or %q, or %s",
-				describeCell(n, path, i), problem, grading.SolutionTag, grading.HiddenTag, remedy))
+				describeCell(n, path, i+1), problem, grading.SolutionTag, grading.HiddenTag, remedy))
 		}
 
 		for _, mark := range blockMark.FindAllStringSubmatch(c.Text(), -1) {
@@ -58,7 +58,8 @@ func markOf(c ipynb.Cell) (problem, remedy string) {
 		return fmt.Sprintf("has the tag %q", c.Tags()[at]), "rename that tag"
 	}
 
-	inMetadata := lookUp(c.Metadata, "nbgrader", "solution") == true || c.Metadata["solution"] == true
+	nbgrader, _ := c.Metadata["nbgrader"].(map[string]any)
+	inMetadata := nbgrader["solution"] == true || c.Metadata["solution"] == true
 	switch text := c.Text(); {
 	case inMetadata || blockMark.MatchString(text) || otherMark.MatchString(text):
 		return "is marked for another tool", "remove the mark and what it hides"
@@ -76,7 +77,7 @@ func resemblesOwnTag(tag string) bool {
 	return solutionWord.MatchString(tag) || slices.ContainsFunc(words, isTypo)
 }
 
-func describeCell(n *ipynb.Notebook, path string, index int) string {
-	line, _, _ := strings.Cut(strings.TrimSpace(n.Cells[index].Text()), "\n")
-	return fmt.Sprintf("%s: cell %d (%.40q)", path, index+1, line)
+func describeCell(n *ipynb.Notebook, path string, number int) string {
+	line, _, _ := strings.Cut(strings.TrimSpace(n.Cells[number-1].Text()), "\n")
+	return fmt.Sprintf("%s: cell %d (%.40q)", path, number, line)
 }

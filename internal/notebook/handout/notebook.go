@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net/url"
 	"regexp"
+	"slices"
 
 	"logbook/internal/notebook/grading"
 	"logbook/internal/notebook/ipynb"
@@ -17,13 +18,13 @@ const digestKey = "logbook_handout"
 // These are the paths of the metadata that a copy keeps. Any other field can hold a solution, as the
 // state of widgets and the cell history of some editors do.
 var (
-	notebookFields = [][]string{
-		{"kernelspec", "display_name"}, {"kernelspec", "language"}, {"kernelspec", "name"},
-		{"language_info", "file_extension"}, {"language_info", "mimetype"}, {"language_info", "name"},
+	notebookFields = []string{
+		"/kernelspec/display_name", "/kernelspec/language", "/kernelspec/name",
+		"/language_info/file_extension", "/language_info/mimetype", "/language_info/name",
 	}
-	cellFields = [][]string{
-		{"deletable"}, {"editable"}, {"jp-MarkdownHeadingCollapsed"},
-		{"jupyter", "source_hidden"}, {"slideshow", "slide_type"},
+	cellFields = []string{
+		"/deletable", "/editable", "/jp-MarkdownHeadingCollapsed",
+		"/jupyter/source_hidden", "/slideshow/slide_type",
 	}
 )
 
@@ -33,7 +34,7 @@ func isRemoved(c ipynb.Cell) bool {
 
 // strip returns the student's copy.
 func strip(n *ipynb.Notebook) *ipynb.Notebook {
-	stripped := &ipynb.Notebook{Metadata: pick(n.Metadata, notebookFields), Major: n.Major, Minor: n.Minor}
+	stripped := &ipynb.Notebook{Metadata: pick(n.Metadata, "/", notebookFields), Major: n.Major, Minor: n.Minor}
 	for _, c := range n.Cells {
 		if !isRemoved(c) {
 			stripped.Cells = append(stripped.Cells, stripCell(c))
@@ -44,7 +45,7 @@ func strip(n *ipynb.Notebook) *ipynb.Notebook {
 }
 
 func stripCell(c ipynb.Cell) ipynb.Cell {
-	stripped := ipynb.Cell{Type: c.Type, ID: c.ID, Source: c.Source, Metadata: pick(c.Metadata, cellFields)}
+	stripped := ipynb.Cell{Type: c.Type, ID: c.ID, Source: c.Source, Metadata: pick(c.Metadata, "/", cellFields)}
 	if c.Tags() != nil {
 		stripped.Metadata["tags"] = c.Metadata["tags"]
 	}
@@ -55,36 +56,22 @@ func stripCell(c ipynb.Cell) ipynb.Cell {
 	return stripped
 }
 
-// pick returns the strings and booleans at some paths, each of which has one or two keys.
-func pick(metadata map[string]any, paths [][]string) map[string]any {
+// pick returns the strings and booleans at some paths, of an object whose own path is at.
+func pick(object map[string]any, at string, paths []string) map[string]any {
 	picked := map[string]any{}
-	for _, path := range paths {
-		value := lookUp(metadata, path...)
-		switch value.(type) {
+	for key, value := range object {
+		switch value := value.(type) {
 		case string, bool:
-		default:
-			continue
+			if slices.Contains(paths, at+url.PathEscape(key)) {
+				picked[key] = value
+			}
+		case map[string]any:
+			if inner := pick(value, at+url.PathEscape(key)+"/", paths); len(inner) > 0 {
+				picked[key] = inner
+			}
 		}
-
-		if len(path) == 1 {
-			picked[path[0]] = value
-			continue
-		}
-		if picked[path[0]] == nil {
-			picked[path[0]] = map[string]any{}
-		}
-		picked[path[0]].(map[string]any)[path[1]] = value
 	}
 	return picked
-}
-
-// lookUp returns the value at a path in nested objects, or nil.
-func lookUp(value any, path ...string) any {
-	for _, key := range path {
-		object, _ := value.(map[string]any)
-		value = object[key]
-	}
-	return value
 }
 
 var percentEscapes = regexp.MustCompile(`(%[[:xdigit:]]{2})+`)

@@ -1,6 +1,7 @@
 package handout
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,17 +29,11 @@ func prove(ctx context.Context, n *ipynb.Notebook, path string) error {
 	return assignment.CheckHandout(ctx)
 }
 
-// A version is a declaration, and the cell that has it.
-type version struct {
-	*grading.Declaration
-	cell int
-}
-
 // checkStubs finds what running the checks cannot: an answer in a notebook without a check for it,
 // or in code that does not run.
 func checkStubs(n *ipynb.Notebook, path string) error {
 	var names []string
-	kept, removed := map[string][]version{}, map[string][]version{}
+	kept, removed := map[string][]*grading.Declaration{}, map[string][]*grading.Declaration{}
 	for _, c := range grading.ReadCells(n) {
 		for _, d := range c.Declarations {
 			name := d.Name()
@@ -46,45 +41,39 @@ func checkStubs(n *ipynb.Notebook, path string) error {
 				names = append(names, name)
 			}
 
-			if cell := n.Cells[c.Index]; !isRemoved(cell) {
-				kept[name] = append(kept[name], version{d, c.Index})
-			} else if cell.HasTag(grading.SolutionTag) {
-				removed[name] = append(removed[name], version{d, c.Index})
+			if !isRemoved(c.Cell) {
+				kept[name] = append(kept[name], d)
+			} else if c.HasTag(grading.SolutionTag) {
+				removed[name] = append(removed[name], d)
 			}
 		}
 	}
 
-	var errs []error
-	for _, name := range names {
-		if cell, problem := stubProblem(kept[name], removed[name]); problem != "" {
-			errs = append(errs, fmt.Errorf("%s %s", describeCell(n, path, cell), problem))
+	describe := func(cell int, problem string) error {
+		if problem == "" {
+			return nil
 		}
+		return fmt.Errorf("%s %s", describeCell(n, path, cell), problem)
 	}
-	if errs != nil {
-		return errors.Join(errs...)
-	}
-
-	for _, name := range names {
-		cell, problem := findQuotation(n, kept[name], removed[name])
-		if removed[name] == nil && kept[name] != nil {
-			cell, problem = findSolutionHelper(n, kept[name][0], removed)
-		}
-		if problem != "" {
-			errs = append(errs, fmt.Errorf("%s %s", describeCell(n, path, cell), problem))
-		}
-	}
-	return errors.Join(errs...)
+	return cmp.Or(
+		checkEach(names, func(name string) error { return describe(stubProblem(kept[name], removed[name])) }),
+		checkEach(names, func(name string) error {
+			if removed[name] == nil && kept[name] != nil {
+				return describe(findSolutionHelper(n, kept[name][0], removed))
+			}
+			return describe(findQuotation(n, kept[name], removed[name]))
+		}))
 }
 
 // findQuotation looks for the solution of a stub anywhere in the copy, also in prose and comments. A
 // body of one statement can be there by chance, so it counts only with its signature.
-func findQuotation(n *ipynb.Notebook, kept, removed []version) (cell int, problem string) {
-	if !slices.ContainsFunc(kept, version.MentionsYourTurn) {
+func findQuotation(n *ipynb.Notebook, kept, removed []*grading.Declaration) (cell int, problem string) {
+	if !slices.ContainsFunc(kept, (*grading.Declaration).MentionsYourTurn) {
 		return 0, ""
 	}
 
 	for _, solution := range removed {
-		body, statements := solution.body()
+		body, statements := bodyOf(solution)
 		if statements == 0 {
 			continue
 		}
@@ -93,7 +82,7 @@ func findQuotation(n *ipynb.Notebook, kept, removed []version) (cell int, proble
 		}
 		for i, c := range n.Cells {
 			if !isRemoved(c) && strings.Contains(layout.ReplaceAllString(c.Text(), ""), body) {
-				return i, fmt.Sprintf("has the solution of %s; remove that from it", solution.Name())
+				return i + 1, fmt.Sprintf("has the solution of %s; remove that from it", solution.Name())
 			}
 		}
 	}
@@ -101,8 +90,8 @@ func findQuotation(n *ipynb.Notebook, kept, removed []version) (cell int, proble
 }
 
 // findSolutionHelper reports a function that a solution calls, and that students are not told about.
-func findSolutionHelper(n *ipynb.Notebook, v version, removed map[string][]version) (cell int, problem string) {
-	if v.Kind != token.FUNC || v.Receiver != "" || strings.Contains(n.Cells[v.cell].Text(), "YourTurn") {
+func findSolutionHelper(n *ipynb.Notebook, v *grading.Declaration, removed map[string][]*grading.Declaration) (cell int, problem string) {
+	if v.Kind != token.FUNC || v.Receiver != "" || strings.Contains(n.Cells[v.Cell-1].Text(), "YourTurn") {
 		return 0, ""
 	}
 
@@ -118,8 +107,8 @@ func findSolutionHelper(n *ipynb.Notebook, v version, removed map[string][]versi
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(removed)) {
-		if slices.ContainsFunc(removed[name], func(s version) bool { return s.Uses[v.Name()] }) {
-			return v.cell, fmt.Sprintf("has %s, which only the solution of %s uses; tag it %q, "+
+		if slices.ContainsFunc(removed[name], func(s *grading.Declaration) bool { return s.Uses[v.Name()] }) {
+			return v.Cell, fmt.Sprintf("has %s, which only the solution of %s uses; tag it %q, "+
 				"or name it in the task if students may use it", v.Name(), name, grading.SolutionTag)
 		}
 	}
@@ -127,11 +116,11 @@ func findSolutionHelper(n *ipynb.Notebook, v version, removed map[string][]versi
 }
 
 // stubProblem compares the versions of one declaration. It returns "" if they are in order.
-func stubProblem(kept, removed []version) (cell int, problem string) {
-	first := slices.IndexFunc(kept, version.MentionsYourTurn)
+func stubProblem(kept, removed []*grading.Declaration) (cell int, problem string) {
+	first := slices.IndexFunc(kept, (*grading.Declaration).MentionsYourTurn)
 	if first < 0 {
-		if i := slices.IndexFunc(removed, version.MentionsYourTurn); i >= 0 {
-			return removed[i].cell, fmt.Sprintf("has the stub of %s, which students need; "+
+		if i := slices.IndexFunc(removed, (*grading.Declaration).MentionsYourTurn); i >= 0 {
+			return removed[i].Cell, fmt.Sprintf("has the stub of %s, which students need; "+
 				"tag only the cell with the answer %q", removed[i].Name(), grading.SolutionTag)
 		}
 		return 0, ""
@@ -139,11 +128,15 @@ func stubProblem(kept, removed []version) (cell int, problem string) {
 
 	for i, v := range kept {
 		if i > first && !v.MentionsYourTurn() {
-			return v.cell, fmt.Sprintf("replaces the stub of %s; tag it %q, or rename what it declares",
+			return v.Cell, fmt.Sprintf("replaces the stub of %s; tag it %q, or rename what it declares",
 				v.Name(), grading.SolutionTag)
 		}
-		if slices.ContainsFunc(removed, v.quotes) {
-			return v.cell, fmt.Sprintf("has the solution of %s; remove that from it", v.Name())
+		quotes := func(solution *grading.Declaration) bool { // perhaps in a comment
+			body, statements := bodyOf(solution)
+			return statements > 0 && strings.Contains(layout.ReplaceAllString(v.Doc+v.Text, ""), body)
+		}
+		if slices.ContainsFunc(removed, quotes) {
+			return v.Cell, fmt.Sprintf("has the solution of %s; remove that from it", v.Name())
 		}
 	}
 	return 0, ""
@@ -151,14 +144,8 @@ func stubProblem(kept, removed []version) (cell int, problem string) {
 
 var layout = regexp.MustCompile(`\s+|//|/\*|\*/|;`)
 
-// quotes reports whether v has the whole body of a solution, perhaps in a comment.
-func (v version) quotes(solution version) bool {
-	body, statements := solution.body()
-	return statements > 0 && strings.Contains(layout.ReplaceAllString(v.Doc+v.Text, ""), body)
-}
-
-// body returns a function's body without its layout. It has no statements if v is a stub.
-func (v version) body() (text string, statements int) {
+// bodyOf returns a function's body without its layout. It has no statements if v is a stub.
+func bodyOf(v *grading.Declaration) (text string, statements int) {
 	f, ok := v.Node.(*ast.FuncDecl)
 	if !ok || f.Body == nil || v.MentionsYourTurn() {
 		return "", 0
@@ -174,7 +161,7 @@ var exerciseCode = regexp.MustCompile(`(?m)\.(YourTurn|Grade|Exercise)\(|^%test\
 func hasExercise(n *ipynb.Notebook) bool {
 	seen := map[string]bool{}
 	for _, c := range grading.ReadCells(n) {
-		if exerciseCode.MatchString(n.Cells[c.Index].Text()) {
+		if c.HasCode() && exerciseCode.MatchString(c.Text()) {
 			return true
 		}
 		for _, d := range c.Declarations {
