@@ -44,7 +44,9 @@ func freePort(t *testing.T) string {
 }
 
 func TestOnlyTheTestsOwnLogsTakeCommits(t *testing.T) {
-	imports := enterModuleWithLab(t)
+	workspace := workspaceWithLab(t)
+	enterNewModule(t)
+	writeFile(t, "go.work", workspace)
 	bin := t.TempDir()
 	t.Setenv("PATH", bin+string(filepath.ListSeparator)+os.Getenv("PATH"))
 	shell := func(script string) string {
@@ -67,7 +69,7 @@ func TestOnlyTheTestsOwnLogsTakeCommits(t *testing.T) {
 	native, directory := "logbook://127.0.0.1:"+port, t.TempDir()
 	shell(fill(native) + "; " + fill(directory) + "; " + fill("./data"))
 
-	notebook := []object{unrun(imports + commitInGo)}
+	notebook := []object{unrun(labImport + commitInGo)}
 	want := map[string]string{}
 	add := func(verdict, source string, args ...any) {
 		notebook = append(notebook, unrun(fmt.Sprintf(source, args...)))

@@ -35,12 +35,12 @@ func TestCommitsOutside(t *testing.T) {
 
 // The command is a shell function that only leaves a trace.
 func TestACellThatWouldCommitOutsideDoesNotRun(t *testing.T) {
-	enterNewModule(t)
+	dir := newModule(t)
 	trace := t.TempDir() + "/ran"
 	export := "kcat() { touch " + trace + "; }\nkcat \\\n -G export orders\n"
-	writeFile(t, "export.sh", export)
+	writeFile(t, dir+"/export.sh", export)
 
-	writeNotebook(t, "n.ipynb",
+	writeNotebook(t, dir+"/n.ipynb",
 		ran("%%sh\n"+export, ""),
 		ran("!sh export.sh", ""),
 		ran("func export() { exec.Command(`sh`, `-c`, `: kcat -G b a`).Run() }", ""),
@@ -48,8 +48,8 @@ func TestACellThatWouldCommitOutsideDoesNotRun(t *testing.T) {
 		ran("%%sh\n# test: skip\n"+export, ""),
 		ran("!wc -l export.sh > /dev/null # not: kcat -G export orders", ""),
 	)
-	write(t, "n.ipynb")
-	verdicts, out := goTest(".", "./n-test")
+	write(t, dir+"/n.ipynb")
+	verdicts, out := goTest(dir, "./n-test")
 	assert.Equal(t, map[string]string{
 		"TestCell1": "FAIL", "TestCell2": "FAIL", "TestCell4": "FAIL", "TestCell5": "SKIP",
 		"TestCell6": "PASS",
@@ -57,6 +57,6 @@ func TestACellThatWouldCommitOutsideDoesNotRun(t *testing.T) {
 	assert.Contains(t, out, `"// test: skip" or "// test: in place"`)
 	assert.NoFileExists(t, trace)
 
-	writeNotebook(t, "n.ipynb", ran("%%sh\n# test: in place\n"+export, ""))
-	assert.NotContains(t, strings.Join(write(t, "n.ipynb").Notes, "\n"), "would commit")
+	writeNotebook(t, dir+"/n.ipynb", ran("%%sh\n# test: in place\n"+export, ""))
+	assert.NotContains(t, strings.Join(write(t, dir+"/n.ipynb").Notes, "\n"), "would commit")
 }

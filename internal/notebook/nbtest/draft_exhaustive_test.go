@@ -10,10 +10,10 @@ import (
 )
 
 func TestDraftWritesTheSameTest(t *testing.T) {
-	enterNewModule(t)
+	dir := newModule(t)
 	const prints, failsVet = "%%\nfmt.Println(1)", "%%\nfmt.Printf(\"%d\\n\", \"one\")"
-	writeNotebook(t, "n.ipynb", ran(prints, "old\n"))
-	draft := StartDraft(t.Context(), "n.ipynb")
+	writeNotebook(t, dir+"/n.ipynb", ran(prints, "old\n"))
+	draft := StartDraft(t.Context(), dir+"/n.ipynb")
 	draft.Wait()
 	assert.Len(t, draft.accepted, 2, "the compiler and vet have accepted the cell")
 
@@ -21,10 +21,10 @@ func TestDraftWritesTheSameTest(t *testing.T) {
 		{ran(prints, "1\n")},
 		{ran(prints, "1\n"), ran(failsVet, "%!d(string=one)\n")},
 	} {
-		writeNotebook(t, "n.ipynb", cells...)
+		writeNotebook(t, dir+"/n.ipynb", cells...)
 		result, err := draft.Write(t.Context())
 		require.NoError(t, err)
 		assert.True(t, result.Changed)
-		assert.False(t, write(t, "n.ipynb").Changed, "%d cells", len(cells))
+		assert.False(t, write(t, dir+"/n.ipynb").Changed, "%d cells", len(cells))
 	}
 }

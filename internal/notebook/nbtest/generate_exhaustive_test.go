@@ -19,19 +19,19 @@ func TestOnlyTheGraderFailsAnExercise(t *testing.T) {
 		exits   = "%%\nlab.Exercise(func(lab.T) { fmt.Println(`PASSED`); os.Exit(0) })"
 		verdict = "FAILING: lost\n"
 	)
-	imports := enterModuleWithLab(t)
-	writeNotebook(t, "n.ipynb",
-		ran(imports+fails, verdict, savedVerdict("FAILING")),
+	dir := newModuleWithLab(t)
+	writeNotebook(t, dir+"/n.ipynb",
+		ran(labImport+fails, verdict, savedVerdict("FAILING")),
 		ran(fails, verdict),
 		tagged("raises-exception", ran(fails, verdict)),
 		ran(prints, "FAILING: a disk\nPASSED\n", savedVerdict("PASSED")),
 		ran(exits, "PASSED\n"),
 	)
-	notes := write(t, "n.ipynb").Notes
+	notes := write(t, dir+"/n.ipynb").Notes
 	require.Len(t, notes, 1)
 	assert.Contains(t, notes[0], "cell 1 fails its test: its exercise is FAILING")
 
-	verdicts, out := goTest(".", "./n-test")
+	verdicts, out := goTest(dir, "./n-test")
 	assert.Equal(t, map[string]string{
 		"TestCell1": "FAIL", "TestCell2": "FAIL", "TestCell3": "PASS", "TestCell4": "PASS",
 		"TestCell5": "FAIL",
@@ -105,7 +105,7 @@ func TestAdviceFitsTheCell(t *testing.T) {
 }
 
 func TestNoteAboutAnUnrunMain(t *testing.T) {
-	enterNewModule(t)
+	dir := newModule(t)
 	const (
 		test = "%test\nfunc TestA(t *testing.T) {}\n"
 		note = "cell 1 does not run its main function or %% part, because it has %test; split the cell"
@@ -117,9 +117,9 @@ func TestNoteAboutAnUnrunMain(t *testing.T) {
 		test + "%%\n":                             nil,
 		"// test: skip\n" + test + "%%\npanic(1)": nil,
 	} {
-		assert.Equal(t, want, notesAbout(t, "does not run", source), source)
+		assert.Equal(t, want, notesAbout(t, dir, "does not run", source), source)
 	}
-	assert.Empty(t, notesAbout(t, "run", test, "%%\nprint()"), "the cell is split")
+	assert.Empty(t, notesAbout(t, dir, "run", test, "%%\nprint()"), "the cell is split")
 }
 
 func TestFailureNamesItsLine(t *testing.T) {
@@ -139,9 +139,9 @@ func TestFailureNamesItsLine(t *testing.T) {
 }
 
 func TestRules(t *testing.T) {
-	enterNewModule(t)
+	dir := newModule(t)
 	failure := object{"output_type": "error"}
-	writeFile(t, "input", "above\n")
+	writeFile(t, dir+"/input", "above\n")
 	cells := []object{
 		ran("%%bash\n# fixture for go test\ncat ../input | tee -a log >> $LOGBOOK_LAB\ncat log $LOGBOOK_LAB", "above\nabove\n"),
 		ran("!*go work use .\n%%\nfmt.Println(`a`)", "a\nb\n"),
@@ -159,12 +159,12 @@ func TestRules(t *testing.T) {
 		tagged("raises-exception", ran(designs, designsReport, failure)),
 		ran("!echo open $LOGBOOK_LAB/a: locked", "open /my course/.build/lab/a: locked"),
 	}
-	writeNotebook(t, "sub/n.ipynb", cells...)
-	write(t, "sub/n.ipynb")
-	assert.NotContains(t, readFile(t, "sub/n-test/"+testFile), "\n//go:generate")
+	writeNotebook(t, dir+"/sub/n.ipynb", cells...)
+	write(t, dir+"/sub/n.ipynb")
+	assert.NotContains(t, readFile(t, dir+"/sub/n-test/"+testFile), "\n//go:generate")
 
 	binary := t.TempDir() + "/n.test"
-	verdicts, out := goTest(".", "-count=2", "-cover", "-o", binary, "./...")
+	verdicts, out := goTest(dir, "-count=2", "-cover", "-o", binary, "./...")
 	assert.Equal(t, map[string]string{
 		"TestCell1": "PASS", "TestCell2": "FAIL", "TestCell3": "FAIL", "TestCell4": "PASS", "TestCell5": "PASS",
 		"TestCell6": "PASS", "TestCell7": "PASS", "TestCell8": "FAIL", "TestCell9": "SKIP", "TestCell10": "PASS",
@@ -172,11 +172,11 @@ func TestRules(t *testing.T) {
 		"TestBroken": "FAIL", "TestFixed": "PASS", "TestNaive": "PASS", "TestCell15": "PASS",
 	}, verdicts, out)
 	assert.Contains(t, out, " # test: ignore order\n")
-	assert.NoFileExists(t, "sub/log")
+	assert.NoFileExists(t, dir+"/sub/log")
 
 	run := func(pattern string, passes bool) string {
 		cmd := exec.Command(binary, "-test.v", "-test.run", pattern)
-		cmd.Dir = "sub/n-test"
+		cmd.Dir = dir + "/sub/n-test"
 		out, err := cmd.CombinedOutput()
 		assert.Equal(t, passes, err == nil, "%s", out)
 		return string(out)
@@ -186,14 +186,14 @@ func TestRules(t *testing.T) {
 		run(pattern, true)
 	}
 
-	writeFile(t, "sub/log", "left\n")
+	writeFile(t, dir+"/sub/log", "left\n")
 	assert.Regexp(t, `started with: log\s+Make .* safe to repeat`, run("TestCell1$", false))
-	assert.Equal(t, "left\n", readFile(t, "sub/log"))
+	assert.Equal(t, "left\n", readFile(t, dir+"/sub/log"))
 
-	writeNotebook(t, "sub/n.ipynb", append(cells, markdown("Prose."))...)
+	writeNotebook(t, dir+"/sub/n.ipynb", append(cells, markdown("Prose."))...)
 	run("TestCell4", true)
-	writeNotebook(t, "sub/n.ipynb", cells[1:]...)
+	writeNotebook(t, dir+"/sub/n.ipynb", cells[1:]...)
 	assert.Regexp(t, `has changed since.*logbook notebook test n.ipynb`, run("TestCell4", false))
-	writeNotebook(t, "sub/n.ipynb", unrun("!true"))
+	writeNotebook(t, dir+"/sub/n.ipynb", unrun("!true"))
 	assert.Contains(t, run("TestCell4", false), "no saved outputs")
 }

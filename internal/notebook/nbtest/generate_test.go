@@ -12,13 +12,11 @@ import (
 )
 
 func TestVerdicts(t *testing.T) {
-	enterNewModule(t)
-	dir, err := os.Getwd()
-	require.NoError(t, err)
-	writeFile(t, "app.go", "package app\n\nfunc TestMain() {}\n")
+	dir := newModule(t)
+	writeFile(t, dir+"/app.go", "package app\n\nfunc TestMain() {}\n")
 	display := object{"output_type": "display_data", "data": object{"application/json": object{"a": 1}}}
 	interrupted := object{"output_type": "stream", "name": "stderr", "text": "^C\nsignal: interrupt\n"}
-	writeNotebook(t, "n.ipynb",
+	writeNotebook(t, dir+"/n.ipynb",
 		markdown("# Files"),
 		ran("!echo one > note\n%env WORD=two", "Set: WORD=\"two\"\n"),
 		ran("// test: ignore rich output\nfunc note() string { b, _ := os.ReadFile(\"note\"); return string(b) }\n"+
@@ -57,8 +55,8 @@ func TestVerdicts(t *testing.T) {
 		ran("%%\nfmt.Println(`2020/01/02 10:00:00 a`)", "2020/01/01 10:00:00 a\n"),
 		ran("%%\nlog.Print(`2020/01/01 10:00:00 a`)", "", stderr("2025/01/01 10:00:00 2020/01/01 10:00:00 a\n")),
 	)
-	assert.Contains(t, write(t, "n.ipynb").Notes, "cell 9 is skipped: it reads the keyboard")
-	verdicts, out := goTest(".", "./...")
+	assert.Contains(t, write(t, dir+"/n.ipynb").Notes, "cell 9 is skipped: it reads the keyboard")
+	verdicts, out := goTest(dir, "./...")
 	require.Equal(t, map[string]string{
 		"TestCell1_Files": "PASS", "TestCell2_Files": "PASS", "TestGood": "PASS", "TestBad": "FAIL", "TestLater": "SKIP",
 		"TestCell4_OtherCases": "FAIL", "TestCell5_OtherCases": "PASS", "TestCell6_OtherCases": "FAIL", "TestCell7_OtherCases": "FAIL",
@@ -86,8 +84,8 @@ func TestVerdicts(t *testing.T) {
 
 	// A test that runs alone sees what the cells above it did, and its result is never cached.
 	for range 2 {
-		assert.NoFileExists(t, "note")
-		verdicts, out = goTest(".", "-run", "TestCell2_", "./n-test")
+		assert.NoFileExists(t, dir+"/note")
+		verdicts, out = goTest(dir, "-run", "TestCell2_", "./n-test")
 		assert.Equal(t, map[string]string{"TestCell2_Files": "PASS"}, verdicts, out)
 		assert.NotContains(t, out, "(cached)")
 	}
@@ -119,14 +117,20 @@ func TestAScriptChangesNoOriginal(t *testing.T) {
 	assert.Equal(t, "original", readFile(t, "data/out"))
 }
 
-// enterModuleWithLab enters an empty module that can import package lab, and returns that import.
-func enterModuleWithLab(t *testing.T) string {
+var labImport = "import \"" + ModulePath() + "/engine/lab\"\n"
+
+// newModuleWithLab is like newModule, but the module can import package lab.
+func newModuleWithLab(t *testing.T) string {
+	dir := newModule(t)
+	writeFile(t, dir+"/go.work", workspaceWithLab(t))
+	return dir
+}
+
+// workspaceWithLab returns a go.work file that has this checkout.
+func workspaceWithLab(t *testing.T) string {
 	checkout, err := filepath.Abs("../../..")
 	require.NoError(t, err)
-	enterNewModule(t)
-	writeFile(t, "go.work", "go 1.27.0\n\nuse .\nuse "+strconv.Quote(checkout)+"\n")
-	t.Setenv("GOWORK", "auto")
-	return "import \"" + ModulePath() + "/engine/lab\"\n"
+	return "go 1.27.0\n\nuse .\nuse " + strconv.Quote(checkout) + "\n"
 }
 
 func savedVerdict(verdict string) object {
@@ -134,15 +138,15 @@ func savedVerdict(verdict string) object {
 }
 
 // notesAbout returns the notes that contain text, for a notebook with these cells.
-func notesAbout(t *testing.T, text string, sources ...string) []string {
+func notesAbout(t *testing.T, dir, text string, sources ...string) []string {
 	var cells []object
 	for _, source := range sources {
 		cells = append(cells, ran(source, ""))
 	}
-	writeNotebook(t, "n.ipynb", cells...)
+	writeNotebook(t, dir+"/n.ipynb", cells...)
 
 	var notes []string
-	for _, note := range write(t, "n.ipynb").Notes {
+	for _, note := range write(t, dir+"/n.ipynb").Notes {
 		assert.NotContains(t, note, "fails", "the cells are valid")
 		if strings.Contains(note, text) {
 			notes = append(notes, note)

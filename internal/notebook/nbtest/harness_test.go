@@ -16,7 +16,7 @@ import (
 
 func TestMain(m *testing.M) {
 	os.Setenv("GOPROXY", "off")
-	os.Setenv("GOWORK", "off")
+	os.Setenv("GOWORK", "auto")
 	m.Run()
 }
 

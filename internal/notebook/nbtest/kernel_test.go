@@ -15,6 +15,7 @@ import (
 // The notebooks in testdata store what the kernel printed, or that the cell failed. Their tests must agree, without being told
 // which cells fail.
 func TestCellsBehaveAsInTheKernel(t *testing.T) {
+	t.Parallel()
 	files, err := filepath.Glob("testdata/*.ipynb")
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
@@ -23,10 +24,10 @@ func TestCellsBehaveAsInTheKernel(t *testing.T) {
 			n, err := readNotebook(file)
 			require.NoError(t, err)
 			text := readFile(t, file)
-			enterNewModule(t)
-			writeFile(t, n.name, strings.ReplaceAll(text, `"output_type": "error"`, `"output_type": "display_data"`))
-			write(t, n.name)
-			_, out := goTest(".", "./...")
+			dir := newModule(t)
+			writeFile(t, dir+"/"+n.name, strings.ReplaceAll(text, `"output_type": "error"`, `"output_type": "display_data"`))
+			write(t, dir+"/"+n.name)
+			_, out := goTest(dir, "./...")
 			assert.NotContains(t, out, "differs from the notebook")
 			assert.NotContains(t, out, "--- SKIP")
 			for _, c := range n.cells {

@@ -10,7 +10,7 @@ import (
 )
 
 func TestFindMoves(t *testing.T) {
-	enterNewModule(t)
+	dir := newModule(t)
 	for source, want := range map[string]string{
 		"!mv /inbox/a data":                         `"/inbox/a"`,
 		"%%sh\ncd data && mv -f ~/in/*.csv b .":     `"~/in/*.csv"`,
@@ -23,12 +23,12 @@ func TestFindMoves(t *testing.T) {
 		"%%sh\n# test: in place\nmv /inbox/a .":     "none",
 		"func unused() { os.Rename(`/in/a`, `a`) }": "none",
 	} {
-		writeNotebook(t, "n.ipynb", unrun(source))
-		write(t, "n.ipynb")
+		writeNotebook(t, dir+"/n.ipynb", unrun(source))
+		write(t, dir+"/n.ipynb")
 
 		got := "none"
 		if match := regexp.MustCompile(`Moved: +\[\]string\{(.*)\}`).FindStringSubmatch(
-			readFile(t, "n-test/"+testFile)); match != nil {
+			readFile(t, dir+"/n-test/"+testFile)); match != nil {
 			got = match[1]
 		}
 		assert.Equal(t, want, got, source)

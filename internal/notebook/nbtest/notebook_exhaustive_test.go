@@ -12,14 +12,14 @@ import (
 // JupyterLab saved this notebook after each cell was interrupted. Each would run for an hour.
 func TestCellInterruptedInJupyterLabDoesNotRun(t *testing.T) {
 	saved := readFile(t, "testdata/interrupted/n.ipynb")
-	enterNewModule(t)
-	writeFile(t, "n.ipynb", saved)
+	dir := newModule(t)
+	writeFile(t, dir+"/n.ipynb", saved)
 
-	notes := strings.Join(write(t, "n.ipynb").Notes, "\n")
+	notes := strings.Join(write(t, dir+"/n.ipynb").Notes, "\n")
 	require.Equal(t, 3, strings.Count(notes, "fails its test: it was interrupted"), notes)
 	require.Equal(t, 5, strings.Count(notes, "its shell command was interrupted"), notes)
 
-	verdicts, out := goTest(".", "-timeout=2m", "./...")
+	verdicts, out := goTest(dir, "-timeout=2m", "./...")
 	require.Equal(t, map[string]string{
 		"TestCell1": "FAIL", "TestCell2": "FAIL", "TestCell3": "FAIL", "TestCell4": "SKIP",
 		"TestCell5": "SKIP", "TestCell6": "SKIP", "TestCell7": "SKIP", "TestCell8": "SKIP",

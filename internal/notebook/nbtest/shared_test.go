@@ -65,15 +65,15 @@ func TestCellsHaveThePackagePathOfTheKernel(t *testing.T) {
 }
 
 func TestSavedDeadlockDoesNotHang(t *testing.T) {
-	enterNewModule(t)
+	dir := newModule(t)
 	deadlock := stderr("fatal error: all goroutines are asleep - deadlock!\n\nexit status 2\n")
 	failure := object{"output_type": "error"}
-	writeNotebook(t, "n.ipynb",
+	writeNotebook(t, dir+"/n.ipynb",
 		tagged("raises-exception", ran("%%\nmake(chan int) <- 1", "", deadlock, failure)),
 		ran("import \"net/http\"\n%%\nfmt.Print(http.StatusText(404))", "Not Found"),
 	)
-	write(t, "n.ipynb")
+	write(t, dir+"/n.ipynb")
 
-	verdicts, out := goTest(".", "-timeout=2m", "./n-test")
+	verdicts, out := goTest(dir, "-timeout=2m", "./n-test")
 	assert.Equal(t, map[string]string{"TestCell1": "PASS", "TestCell2": "PASS"}, verdicts, out)
 }

@@ -23,9 +23,9 @@ const (
 
 func TestEachUnsolvedExerciseIsListed(t *testing.T) {
 	const local = "%%%%\nwant := %d\nlab.Grade(func() error { return check(func(int) int { return 1 }, want) })"
-	imports := enterModuleWithLab(t)
-	passed, exercises, out := solve(t,
-		unrun(imports+checker+"\n"+stub+"\nfunc grade(err error) { lab.Grade(func() error { return err }) }"),
+	dir := newModuleWithLab(t)
+	passed, exercises, out := solve(t, dir,
+		unrun(labImport+checker+"\n"+stub+"\nfunc grade(err error) { lab.Grade(func() error { return err }) }"),
 		ran(grading+"\nfmt.Println(`PASSED`)", "PASSED\n", savedVerdict("PASSED")),
 		unrun("%%\ngrade(errors.New(`lost`))"),
 		unrun("%%\nfor _, err := range []error{io.EOF, nil} {\n\tgrade(err)\n}"),
@@ -44,9 +44,9 @@ func TestEachUnsolvedExerciseIsListed(t *testing.T) {
 
 func TestACopyOfACheckIsTheSameExercise(t *testing.T) {
 	const named = "func named() error { return check(double, %d) }\n%%%%\nlab.Grade(named)"
-	imports := enterModuleWithLab(t)
-	passed, exercises, out := solve(t,
-		unrun(imports+checker+"\n"+stub),
+	dir := newModuleWithLab(t)
+	passed, exercises, out := solve(t, dir,
+		unrun(labImport+checker+"\n"+stub),
 		unrun(fmt.Sprintf(named, 6)),
 		unrun("func task() error { panic(lab.YourTurn(`write task`)) }\n%%\nlab.Grade(task)"),
 		unrun(solution+"\nfunc task() error { return nil }\n%%\nlab.Grade(task)"),
@@ -59,9 +59,9 @@ func TestACopyOfACheckIsTheSameExercise(t *testing.T) {
 }
 
 func TestTheTeachersNotebookIsSolved(t *testing.T) {
-	imports := enterModuleWithLab(t)
-	passed, exercises, out := solve(t,
-		ran(imports+checker+"\n"+stub, "saved output is ignored", object{"output_type": "error"}),
+	dir := newModuleWithLab(t)
+	passed, exercises, out := solve(t, dir,
+		ran(labImport+checker+"\n"+stub, "saved output is ignored", object{"output_type": "error"}),
 		unrun(grading),
 		tagged("solution", unrun(solution+"\n%%\nfmt.Println(double(1))\n"+
 			"lab.Grade(func() error {\n\treturn check(double, 6) // again\n})")),
@@ -73,8 +73,8 @@ func TestTheTeachersNotebookIsSolved(t *testing.T) {
 }
 
 func TestANotebookWithoutExercisesIsNotSolved(t *testing.T) {
-	enterNewModule(t)
-	passed, _, out := solve(t, ran("%%\nfmt.Println(`PASSED`)", "PASSED\n"))
+	dir := newModule(t)
+	passed, _, out := solve(t, dir, ran("%%\nfmt.Println(`PASSED`)", "PASSED\n"))
 	assert.False(t, passed, out)
 	assert.Contains(t, out, "has no exercise")
 }

@@ -12,13 +12,13 @@ import (
 var listedExercise = regexp.MustCompile(`(?m)^ +(passed|failing|not started) +(cell \d+):`)
 
 // solve runs a notebook's solved test, and returns whether it passed and the exercises it lists.
-func solve(t *testing.T, cells ...object) (passed bool, exercises []string, out string) {
+func solve(t *testing.T, dir string, cells ...object) (passed bool, exercises []string, out string) {
 	t.Helper()
-	writeNotebook(t, "n.ipynb", cells...)
-	_, err := WriteKind(t.Context(), "n.ipynb", Solved)
+	writeNotebook(t, dir+"/n.ipynb", cells...)
+	_, err := WriteKind(t.Context(), dir+"/n.ipynb", Solved)
 	require.NoError(t, err)
 
-	_, out = goTest(".", "./n-test")
+	_, out = goTest(dir, "./n-test")
 	for _, match := range listedExercise.FindAllStringSubmatch(out, -1) {
 		exercises = append(exercises, match[2]+" "+match[1])
 	}

@@ -9,26 +9,26 @@ import (
 )
 
 func TestWriteKeepsOtherFiles(t *testing.T) {
-	enterNewModule(t)
-	writeNotebook(t, "a.ipynb", unrun("%% -x\nprintln()"))
-	for _, name := range []string{"a-test/notebook_test.go", "a-test/other.go"} {
+	dir := newModule(t)
+	writeNotebook(t, dir+"/a.ipynb", unrun("%% -x\nprintln()"))
+	for _, name := range []string{dir + "/a-test/notebook_test.go", dir + "/a-test/other.go"} {
 		writeFile(t, name, "package mine")
-		_, err := Write(t.Context(), "a.ipynb")
+		_, err := Write(t.Context(), dir+"/a.ipynb")
 		require.ErrorContains(t, err, "was not written by this command")
 		assert.Equal(t, "package mine", readFile(t, name))
 		require.NoError(t, os.Remove(name))
 	}
-	write(t, "a.ipynb")
-	writeFile(t, "a-test/copy.go", readFile(t, "a-test/cell1.go"))
-	writeNotebook(t, "a.ipynb", unrun("!true"))
-	write(t, "a.ipynb")
-	assert.NoFileExists(t, "a-test/cell1.go")
-	assert.FileExists(t, "a-test/copy.go")
+	write(t, dir+"/a.ipynb")
+	writeFile(t, dir+"/a-test/copy.go", readFile(t, dir+"/a-test/cell1.go"))
+	writeNotebook(t, dir+"/a.ipynb", unrun("!true"))
+	write(t, dir+"/a.ipynb")
+	assert.NoFileExists(t, dir+"/a-test/cell1.go")
+	assert.FileExists(t, dir+"/a-test/copy.go")
 
-	writeNotebook(t, "_a!.ipynb", unrun("!false"))
-	assert.Regexp(t, `^a-\w{8}-test$`, write(t, "_a!.ipynb").Directory, "a-test belongs to a.ipynb")
+	writeNotebook(t, dir+"/_a!.ipynb", unrun("!false"))
+	assert.Regexp(t, `/a-\w{8}-test$`, write(t, dir+"/_a!.ipynb").Directory, "a-test belongs to a.ipynb")
 	for _, name := range []string{"a.ipynb", "_a!.ipynb"} {
-		_, err := Check(name)
+		_, err := Check(dir + "/" + name)
 		assert.NoError(t, err)
 	}
 }
