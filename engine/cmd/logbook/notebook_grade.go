@@ -32,7 +32,7 @@ An answer is a stub, or whatever else a cell tagged "solution" replaces. The ans
 come from the student. The checks and all that they need come from the teacher, and a note names those
 that the student has edited. Each check is a program of its own, so an answer that does not compile,
 hangs or exits fails only the exercises that use it. A mark is "unclear", and gets no point, if the
-rest of the student's notebook decides whether the answer passes.
+rest of the student's notebook may decide whether the answer passes.
 
 The exit code is 0 once everyone has a row, whatever the marks.`,
 		Args: checkArgs(cobra.MinimumNArgs(2)),

@@ -69,7 +69,9 @@ func (s *submission) placeOf(k *check) int {
 // remover returns the cell whose %rm or %reset keeps a declaration from the cell at place, or nil.
 func (s *submission) remover(key string, place int) (found *Cell) {
 	kind, _, _ := strings.Cut(key, "~")
-	isMeant := func(word string) bool { return word == key || (word == kind && (kind == "init" || kind == "_")) }
+	isMeant := func(word string) bool {
+		return word == key || word == displayName(key) || (word == kind && (kind == "init" || kind == "_"))
+	}
 	removes := func(c cells.Command) bool {
 		name, args := c.Magic()
 		return (name == "reset" && len(args) == 0) ||
