@@ -6,6 +6,7 @@ import (
 
 	"logbook/engine/lab"
 	"logbook/engine/record/recordtest"
+	"logbook/tutorials/internal/graded"
 )
 
 // Decoder grades lesson 01's frame decoder. It must pass recordtest.TestV1Decoder and must not allocate memory for a length
@@ -24,5 +25,8 @@ func Decoder(decode func(data []byte) (recordtest.Decoded, error)) (err error) {
 			return fmt.Errorf("%s allocates %d MiB", call, n>>20)
 		}
 	}
-	return recordtest.TestV1Decoder(decode)
+	return recordtest.TestV1Decoder(func(data []byte) (recordtest.Decoded, error) {
+		defer graded.Locate()
+		return decode(data)
+	})
 }

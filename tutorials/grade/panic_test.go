@@ -24,6 +24,9 @@ func TestPanicNamesTheInput(t *testing.T) {
 	for input, err := range map[string]error{
 		"assigning partitions map[":     gradePanic(Assignor),
 		"commonPrefix([], [])":          gradePanic(CommonPrefix),
+		"grant({":                       gradePanic(Vote),
+		"the answer":                    gradePanic(GroupCommit),
+		"shrink([a b], fails)":          gradePanic(Shrinker),
 		"compact([], 0)":                gradePanic(Compaction),
 		"a crash at offset 0":           gradePanic(ConsumerLoop),
 		"decoding 24 bytes":             gradePanic(Decoder),

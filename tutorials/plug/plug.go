@@ -17,6 +17,7 @@ import (
 	"logbook/engine/lab"
 	"logbook/internal/race"
 	"logbook/internal/screenful"
+	"logbook/tutorials/internal/graded"
 )
 
 const (
@@ -107,12 +108,15 @@ func stop(reason error) {
 	runtime.Goexit()
 }
 
-// guard is lab.Guard, with ErrNotStarted in place of the placeholder's panic.
+// guard is lab.Guard, with ErrNotStarted in place of the placeholder's panic, and the line of any other.
 func guard(timeout time.Duration, f func()) (err error) {
 	defer func() {
 		if todo := recover(); todo != nil {
 			err = fmt.Errorf("%w: %v", ErrNotStarted, todo)
 		}
 	}()
-	return lab.Guard(timeout, f)
+	return lab.Guard(timeout, func() {
+		defer graded.Locate()
+		f()
+	})
 }

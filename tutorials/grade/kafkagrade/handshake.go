@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"logbook/engine/lab"
+	"logbook/tutorials/internal/graded"
 )
 
 // Responder returns the response to a request, without the length prefix.
@@ -38,6 +39,7 @@ func Handshake(respond Responder) error {
 				first.CompareAndSwap(nil, &failure{key, version, v})
 			}
 		}()
+		defer graded.Locate()
 		return respond(key, version, id, port)
 	})
 

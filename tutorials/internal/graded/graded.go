@@ -1,4 +1,5 @@
-// Package graded keeps an experiment from approving an answer that the exercise's grader rejects.
+// Package graded keeps an experiment from approving an answer that the exercise's grader rejects,
+// and finds the line at which an answer has panicked.
 package graded
 
 import (

@@ -20,7 +20,7 @@ type statement struct {
 	grades            bool   // it calls lab.Exercise or lab.Grade itself
 }
 
-// A exercise is an exercise and its verdict in a cell.
+// An exercise is a graded statement of a cell, with its verdict.
 type exercise struct {
 	Grade
 	key, code string
