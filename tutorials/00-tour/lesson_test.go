@@ -26,7 +26,7 @@ broker 1  down      0:DTW-LAS  1:HNL-SFO
 broker 2  leader    0:DTW-LAS
 broker 3  follower  0:DTW-LAS
 high watermark 1`},
-		{Number: 3, Changes: 1, Fails: false, Body: cellBodyChange1, Source: "README.md:86", Want: `  at that moment, broker 2 has [DTW-LAS HNL-SFO]
+		{Number: 3, Changes: 1, Fails: false, Body: cellBodyChange1, Source: "README.md:90", Want: `  at that moment, broker 2 has [DTW-LAS HNL-SFO]
 a consumer reads [DTW-LAS HNL-SFO]`},
 	})
 }
@@ -59,7 +59,7 @@ func cell01() {
 //line README.md:51
 func TestLoseARecord(t *testing.T) { cell.Run(t, 1) }
 
-//line README.md:119
+//line README.md:123
 func TestL00_AcksAllKeepsAnAcknowledgedRecord(t *testing.T) {
 	require.Contains(t, leaderFails(stage.AcksAll).Read(flights), "HNL-SFO")
 	require.NotContains(t, leaderFails(stage.AcksLeader).Read(flights), "HNL-SFO",
@@ -73,5 +73,5 @@ func cellBodyChange1() {
 	cluster.Show(flights)
 }
 
-//line README.md:86
+//line README.md:90
 func TestChange1(t *testing.T) { cell.Run(t, 3) }

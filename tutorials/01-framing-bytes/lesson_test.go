@@ -38,9 +38,9 @@ sameSize
 		{Number: 4, Body: cell04, Source: "README.md:194", Want: `intact:      DTW to LAS
 incomplete:  rejected
 flipped bit: DTW to DAS`},
-		{Number: 5, Body: cell05, Source: "README.md:223", Want: `DTW to LAS  7e23f5fa
+		{Number: 5, Body: cell05, Source: "README.md:227", Want: `DTW to LAS  7e23f5fa
 DTW to DAS  4672cb3f`},
-		{Number: 6, Body: cell06, Source: "README.md:247", Want: `0000  00 00 00 00 00 00 00 00                          base_offset               0
+		{Number: 6, Body: cell06, Source: "README.md:251", Want: `0000  00 00 00 00 00 00 00 00                          base_offset               0
 0008  00 00 00 45                                      batch_length              69
 000c  00 00 00 00                                      leader_epoch              0
 0010  02                                               magic                     2
@@ -62,14 +62,14 @@ DTW to DAS  4672cb3f`},
 0045  14                                               record 0 value_length     10
 0046  44 54 57 20 74 6f 20 4c 41 53                    record 0 value            "DTW to LAS"
 0050  00                                               record 0 header_count     0`},
-		{Number: 7, Body: cell07, Source: "README.md:323", Want: `  3 is 06     [more 0, bits 0000110]
+		{Number: 7, Body: cell07, Source: "README.md:327", Want: `  3 is 06     [more 0, bits 0000110]
  -1 is 01     [more 0, bits 0000001]
  63 is 7e     [more 0, bits 1111110]
  64 is 80 01  [more 1, bits 0000000] [more 0, bits 0000001]
 300 is d8 04  [more 1, bits 1011000] [more 0, bits 0000100]`},
-		{Number: 8, Body: cell08, Source: "README.md:370", Want: `81 bytes, 648 flips
+		{Number: 8, Body: cell08, Source: "README.md:378", Want: `81 bytes, 648 flips
 undetected: map[base_offset:63 leader_epoch:32]`},
-		{Number: 10, Changes: 6, Fails: false, Body: cellBodyChange1, Source: "README.md:279", Want: `0011  21 1f f7 89 … crc …←…
+		{Number: 10, Changes: 6, Fails: false, Body: cellBodyChange1, Source: "README.md:283", Want: `0011  21 1f f7 89 … crc …←…
 0046  44 54 57 20 74 6f 20 4c 49 53 … "DTW to LIS"`},
 		{Number: 11, Changes: 3, Fails: false, Body: cellBodyChange2, Source: "README.md:154", Want: `DecodeV1
   OK: all 100 flights are read back, and the incomplete frame after them is rejected`},
@@ -171,35 +171,35 @@ func cell04() {
 //line README.md:194
 func TestBreakIt(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:218
+//line README.md:222
 func checksum(data []byte) uint32 {
 	return crc32.Checksum(data, crc32.MakeTable(crc32.Castagnoli))
 }
 
 func cell05() {
-//line README.md:223
+//line README.md:227
 	for _, value := range []string{"DTW to LAS", "DTW to DAS"} {
 		fmt.Printf("%s  %08x\n", value, checksum([]byte(value)))
 	}
 }
 
-//line README.md:223
+//line README.md:227
 func TestBreakIt2(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:242
+//line README.md:246
 func encodeBatch(records ...record.Record) []byte {
 	return lab.Must(record.V2.AppendFrames(nil, records, record.Encoding{}))
 }
 
 func cell06() {
-//line README.md:247
+//line README.md:251
 	lab.ShowFrame(record.V2, encodeBatch(flight))
 }
 
-//line README.md:247
+//line README.md:251
 func TestKafkasFormat(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:309
+//line README.md:313
 func varint(n int64) (b []byte) {
 	zigzag := uint64(n) << 1
 	if n < 0 {
@@ -214,7 +214,7 @@ func varint(n int64) (b []byte) {
 }
 
 func cell07() {
-//line README.md:323
+//line README.md:327
 	for _, n := range []int64{3, -1, 63, 64, 300} {
 		fmt.Printf("%3d is % -5x ", n, varint(n))
 		for _, b := range varint(n) {
@@ -224,12 +224,12 @@ func cell07() {
 	}
 }
 
-//line README.md:323
+//line README.md:327
 func TestAVarintByteByByte(t *testing.T) { cell.Run(t, 7) }
 
 // undetectedFlips counts, for each field, the single-bit flips that the decoder accepts.
 //
-//line README.md:354
+//line README.md:362
 func undetectedFlips(format record.Format, frame []byte) map[string]int {
 	missed := map[string]int{}
 	for _, field := range format.Annotate(frame) {
@@ -245,16 +245,16 @@ func undetectedFlips(format record.Format, frame []byte) map[string]int {
 }
 
 func cell08() {
-//line README.md:370
+//line README.md:378
 	batch := encodeBatch(flight)
 	fmt.Printf("%d bytes, %d flips\n", len(batch), 8*len(batch))
 	fmt.Println("undetected:", undetectedFlips(record.V2, batch))
 }
 
-//line README.md:370
+//line README.md:378
 func TestWhatTheChecksumCovers(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:398
+//line README.md:410
 func TestL01_TheChecksumProtectsAllButTheBrokersFields(t *testing.T) {
 	missed := undetectedFlips(record.V2, encodeBatch(flight))
 	require.Equal(t, map[string]int{"base_offset": 63, "leader_epoch": 32}, missed)
@@ -281,12 +281,12 @@ func DecodeV1Answer(data []byte) (recordtest.Decoded, error) {
 	return d, nil
 }
 
-//line README.md:246
+//line README.md:250
 func cellBodyChange1() {
 	lab.ShowFrame(record.V2, corrupt(encodeBatch(flight)))
 }
 
-//line README.md:279
+//line README.md:283
 func TestChange1(t *testing.T) { cell.Run(t, 10) }
 
 //line README.md:140

@@ -29,7 +29,7 @@ log end offset: 2
 record 1:       HNL to SFO`},
 		{Number: 2, Body: cell02, Source: "README.md:126", Want: `fsync false  kill -9: 5 records  power failure: 0 records
 fsync true   kill -9: 5 records  power failure: 5 records`},
-		{Number: 4, Body: cell04, Source: "README.md:230", Want: `  queue: [DTW]
+		{Number: 4, Body: cell04, Source: "README.md:234", Want: `  queue: [DTW]
 fsync starts for [DTW]
   queue: [HNL]
   queue: [HNL LAS]
@@ -37,22 +37,22 @@ fsync starts for [DTW]
 fsync returns: acknowledge [DTW]
 fsync starts for [HNL LAS ORD]
 fsync returns: acknowledge [HNL LAS ORD]`},
-		{Number: 5, Body: cell05, Source: "README.md:293", Want: `fsyncs for one writer: 64
+		{Number: 5, Body: cell05, Source: "README.md:301", Want: `fsyncs for one writer: 64
 fsyncs for 64 writers: …`},
-		{Number: 6, Body: cell06, Source: "README.md:345", Want: "NOT STARTED: write Find"},
-		{Number: 7, Body: cell07, Source: "README.md:394", Want: `Find
+		{Number: 6, Body: cell06, Source: "README.md:357", Want: "NOT STARTED: write Find"},
+		{Number: 7, Body: cell07, Source: "README.md:406", Want: `Find
   NOT STARTED: write Find, then run this cell again
 estimate
   the log has 161207 bytes, and its index 38 entries
   offset 1: byte 161 is in the middle of a frame
   DAMAGE: 998 of 1000 stored flights cannot be read`},
-		{Number: 8, Body: cell08, Source: "README.md:461", Want: `record 0: "LAS\x00\x00\x00\x00\x00\x00\x00"
+		{Number: 8, Body: cell08, Source: "README.md:473", Want: `record 0: "LAS\x00\x00\x00\x00\x00\x00\x00"
 record 1: "ORD to LGA"`},
-		{Number: 9, Changes: 2, Fails: false, Body: cellBodyChange1, Source: "README.md:148", Want: "fsync true   kill -9: 5 records  power failure: 4 records"},
-		{Number: 10, Changes: 7, Fails: false, Body: cellBodyChange2, Source: "README.md:408", Want: `Find
+		{Number: 9, Changes: 2, Fails: false, Body: cellBodyChange1, Source: "README.md:152", Want: "fsync true   kill -9: 5 records  power failure: 4 records"},
+		{Number: 10, Changes: 7, Fails: false, Body: cellBodyChange2, Source: "README.md:420", Want: `Find
   the log has 161207 bytes, and its index 38 entries
   OK: every flight is found; the average read scans 2162 bytes`},
-		{Number: 11, Changes: 6, Fails: false, Body: cellBodyChange3, Source: "README.md:331", Want: "PASSED"},
+		{Number: 11, Changes: 6, Fails: false, Body: cellBodyChange3, Source: "README.md:343", Want: "PASSED"},
 	})
 }
 
@@ -162,7 +162,7 @@ func cell02() {
 //line README.md:126
 func TestAKilledProcessAndAPowerFailure(t *testing.T) { cell.Run(t, 2) }
 
-//line README.md:181
+//line README.md:185
 func engineSurvivors(policy commitlog.SyncPolicy, crash func(*vfs.Mem) *vfs.Mem) int {
 	disk := vfs.NewMem()
 	log := lab.Must(commitlog.Open("log", commitlog.Options{FS: disk, Sync: policy}))
@@ -170,25 +170,25 @@ func engineSurvivors(policy commitlog.SyncPolicy, crash func(*vfs.Mem) *vfs.Mem)
 	return int(lab.Must(commitlog.Open("log", commitlog.Options{FS: crash(disk)})).EndOffset())
 }
 
-//line README.md:188
+//line README.md:192
 func TestL02_FsyncedRecordsSurviveAPowerFailure(t *testing.T) {
 	require.Equal(t, 5, engineSurvivors(commitlog.SyncAlways, (*vfs.Mem).LosePower))
 	require.Zero(t, engineSurvivors(commitlog.SyncOS, (*vfs.Mem).LosePower), "control: without fsync")
 }
 
-//line README.md:207
+//line README.md:211
 type Queue struct {
 	log     *Log
 	waiting []string
 }
 
-//line README.md:212
+//line README.md:216
 func (q *Queue) Add(value string) {
 	q.waiting = append(q.waiting, value)
 	fmt.Println("  queue:", q.waiting)
 }
 
-//line README.md:217
+//line README.md:221
 func (q *Queue) CommitGroup() {
 	group := q.waiting
 	q.waiting = nil // later arrivals form the next group
@@ -202,7 +202,7 @@ func (q *Queue) CommitGroup() {
 }
 
 func cell04() {
-//line README.md:230
+//line README.md:234
 	disk := vfs.NewMem()
 	q := &Queue{log: Open(newFile(disk))}
 	disk.Before = func(op vfs.Op) error {
@@ -220,10 +220,10 @@ func cell04() {
 	}
 }
 
-//line README.md:230
+//line README.md:234
 func TestManyWritersOneDisk(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:275
+//line README.md:283
 func countFsyncs(writers, recordsEach int) int64 {
 	disk := vfs.NewMem()
 	disk.After = func(vfs.Op) { time.Sleep(5 * time.Millisecond) } // the simulated disk is instant, so slow it down
@@ -242,12 +242,12 @@ func countFsyncs(writers, recordsEach int) int64 {
 }
 
 func cell05() {
-//line README.md:293
+//line README.md:301
 	fmt.Println("fsyncs for one writer:", countFsyncs(1, 64))
 	fmt.Println("fsyncs for 64 writers:", countFsyncs(64, 1))
 }
 
-//line README.md:293
+//line README.md:301
 func TestManyWritersOneDisk2(t *testing.T) { cell.Run(t, 5) }
 
 // logtest.Entry has these fields:
@@ -255,36 +255,36 @@ func TestManyWritersOneDisk2(t *testing.T) { cell.Run(t, 5) }
 //	Base     int64 // the offset of a frame's first record
 //	Position int64 // the byte at which that frame starts
 //
-//line README.md:336
+//line README.md:348
 func Find(entries []logtest.Entry, offset int64) int64 {
 	panic(lab.YourTurn("write Find"))
 }
 
 func cell06() {
-//line README.md:345
+//line README.md:357
 	lab.Grade(func() error { return grade.IndexLookup(Find) })
 }
 
-//line README.md:345
+//line README.md:357
 func TestExerciseASparseIndex(t *testing.T) { cell.Run(t, 6) }
 
 // estimate relies on a flight's frame taking about 161 bytes.
 //
-//line README.md:390
+//line README.md:402
 func estimate(_ []logtest.Entry, offset int64) int64 { return 161 * offset }
 
 func cell07() {
-//line README.md:394
+//line README.md:406
 	const indexBytes = 4096 // the distance between entries
 	plug.IndexLookup(Find, indexBytes)
 	plug.IndexLookup(estimate, indexBytes)
 }
 
-//line README.md:394
+//line README.md:406
 func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 7) }
 
 func cell08() {
-//line README.md:461
+//line README.md:473
 	file := newFile(vfs.NewMem())
 	lab.Must(file.WriteAt([]byte("\x00\x00\x00\x0aLAS"), 0))
 	log := Open(file)
@@ -294,10 +294,10 @@ func cell08() {
 	}
 }
 
-//line README.md:461
+//line README.md:473
 func TestOneBugLeft(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:372
+//line README.md:384
 func FindAnswer(entries []logtest.Entry, offset int64) int64 {
 	i := sort.Search(len(entries), func(i int) bool { return entries[i].Base > offset })
 	if i == 0 {
@@ -329,23 +329,23 @@ func cellBodyChange1() {
 	}
 }
 
-//line README.md:148
+//line README.md:152
 func TestChange1(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:393
+//line README.md:405
 func cellBodyChange2() {
 	const indexBytes = 4096 // the distance between entries
 	plug.IndexLookup(FindAnswer, indexBytes)
 	plug.IndexLookup(estimate, indexBytes)
 }
 
-//line README.md:408
+//line README.md:420
 func TestChange2(t *testing.T) { cell.Run(t, 10) }
 
-//line README.md:331
+//line README.md:343
 func cellBodyChange3() {
 	lab.Grade(func() error { return grade.IndexLookup(FindAnswer) })
 }
 
-//line README.md:331
+//line README.md:343
 func TestChange3(t *testing.T) { cell.Run(t, 11) }

@@ -44,18 +44,18 @@ trustLengths
 [written][ zeros ][written] -> 5 records
 [ zeros ][written][written] -> 5 records
 [written][written][written] -> 6 records`},
-		{Number: 6, Body: cell06, Source: "README.md:330", Want: `offset 0  valid: true   would be kept
+		{Number: 6, Body: cell06, Source: "README.md:334", Want: `offset 0  valid: true   would be kept
 offset 1  valid: false  would be truncated
 offset 2  valid: true   would be truncated
 offset 3  valid: true   would be truncated
 offset 4  valid: true   would be truncated
 the engine: CorruptionError at byte 162`},
-		{Number: 7, Body: cell07, Source: "README.md:395", Want: `first fsync:  sync data/new.log: input/output error
+		{Number: 7, Body: cell07, Source: "README.md:403", Want: `first fsync:  sync data/new.log: input/output error
 second fsync: <nil>
 page cache:   "DTW to LAS"
 disk:         ""`},
 		{Number: 8, Changes: 3, Fails: false, Body: cellBodyChange1, Source: "README.md:197", Want: "  part of a batch … keeps 805 of 906 bytes: CorruptionError at byte 645; acknowledged records are gone"},
-		{Number: 9, Changes: 7, Fails: true, Body: cellBodyChange2, Source: "README.md:427", Want: `first fsync:  <nil>
+		{Number: 9, Changes: 7, Fails: true, Body: cellBodyChange2, Source: "README.md:439", Want: `first fsync:  <nil>
 panic: …data/new.log…`},
 		{Number: 10, Changes: 3, Fails: false, Body: cellBodyChange3, Source: "README.md:168", Want: `recoverTail
   a whole batch        keeps 968 of 968 bytes: 6 records
@@ -196,7 +196,7 @@ func TestEveryWayToTearAWrite(t *testing.T) { cell.Run(t, 4) }
 
 // survivorCounts acknowledges three records, loses power during a fourth, and returns each possible log length.
 //
-//line README.md:285
+//line README.md:289
 func survivorCounts(policy commitlog.SyncPolicy) []int64 {
 	disk := vfs.NewMem()
 	disk.BlockSize = 64 // small, so that a frame spans several blocks
@@ -217,13 +217,13 @@ func survivorCounts(policy commitlog.SyncPolicy) []int64 {
 	return slices.Compact(survivors)
 }
 
-//line README.md:306
+//line README.md:310
 func TestL03_AcknowledgedRecordsSurviveEveryPowerFailure(t *testing.T) {
 	require.Equal(t, []int64{3, 4}, survivorCounts(commitlog.SyncAlways))
 	require.Contains(t, survivorCounts(commitlog.SyncOS), int64(0), "control: without fsync")
 }
 
-//line README.md:320
+//line README.md:324
 func flippedLog() string {
 	dir := crashedLog(nil)
 	file := lab.Must(os.ReadFile(dir + logFile))
@@ -234,7 +234,7 @@ func flippedLog() string {
 }
 
 func cell06() {
-//line README.md:330
+//line README.md:334
 	dir := flippedLog()
 	rest := lab.Must(os.ReadFile(dir + logFile))
 	fate := "kept"
@@ -249,12 +249,12 @@ func cell06() {
 	fmt.Println("the engine:", reopen(dir, commitlog.Options{}))
 }
 
-//line README.md:330
+//line README.md:334
 func TestWhenTruncatingIsWrong(t *testing.T) { cell.Run(t, 6) }
 
 // failNextFsync makes one fsync fail. Later ones succeed.
 //
-//line README.md:383
+//line README.md:391
 func failNextFsync(disk *vfs.Mem) {
 	disk.Before = func(op vfs.Op) error {
 		if op.Kind != vfs.OpSync {
@@ -266,7 +266,7 @@ func failNextFsync(disk *vfs.Mem) {
 }
 
 func cell07() {
-//line README.md:395
+//line README.md:403
 	disk := vfs.NewMem()
 	lab.Check(disk.MkdirAll("data"))
 	file := lab.Must(disk.Create("data/new.log"))
@@ -279,7 +279,7 @@ func cell07() {
 	fmt.Printf("disk:         %q\n", lab.Must(vfs.ReadFile(disk.LosePower(), "data/new.log", 1<<20)))
 }
 
-//line README.md:395
+//line README.md:403
 func TestTwoTrapsInFsync(t *testing.T) { cell.Run(t, 7) }
 
 //line README.md:117
@@ -314,7 +314,7 @@ func cellBodyChange1() {
 //line README.md:197
 func TestChange1(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:394
+//line README.md:402
 func cellBodyChange2() {
 	disk := vfs.NewMem()
 	lab.Check(disk.MkdirAll("data"))
@@ -326,7 +326,7 @@ func cellBodyChange2() {
 	fmt.Printf("disk:         %q\n", lab.Must(vfs.ReadFile(disk.LosePower(), "data/new.log", 1<<20)))
 }
 
-//line README.md:427
+//line README.md:439
 func TestChange2(t *testing.T) { cell.Run(t, 9) }
 
 //line README.md:151

@@ -26,25 +26,25 @@ func TestMain(m *testing.M) {
 00000000000000000003.log [MHT MDT ORD]
 00000000000000000006.log [BOS SFO]
 after deleting the first file: offset 1 is out of range, offset 4 is MDT`},
-		{Number: 2, Body: cell02, Source: "README.md:125", Want: "NOT STARTED: write expired"},
-		{Number: 3, Body: cell03, Source: "README.md:177", Want: `expired
+		{Number: 2, Body: cell02, Source: "README.md:129", Want: "NOT STARTED: write expired"},
+		{Number: 3, Body: cell03, Source: "README.md:181", Want: `expired
   NOT STARTED: write expired, then run this cell again
 keepTwo
   4 of 6 segments are deleted; offsets 404 to 599 remain, in 31592 bytes
   DAMAGE: a consumer at offset 352 is within the 40000 bytes, but 52 of its records are gone`},
-		{Number: 4, Body: cell04, Source: "README.md:231", Want: `oldest remaining flight: Jan 2 11:34
+		{Number: 4, Body: cell04, Source: "README.md:235", Want: `oldest remaining flight: Jan 2 11:34
 reading offset 0: commitlog: offset 0 is below the log start offset 303 (the log end offset is 600)
 format 2, log start offset 303, log end offset 600
 00000000000000000303.log  offsets 303 to 403    16268 bytes  closed
 00000000000000000404.log  offsets 404 to 504    16287 bytes  closed
 00000000000000000505.log  offsets 505 to 599    15305 bytes  active, durable to byte 15305`},
-		{Number: 5, Body: cell05, Source: "README.md:308", Want: `delete:            the next offset is 0
+		{Number: 5, Body: cell05, Source: "README.md:316", Want: `delete:            the next offset is 0
 roll, then delete: the next offset is 8`},
-		{Number: 7, Changes: 4, Fails: false, Body: cellBodyChange1, Source: "README.md:269", Want: "format 2, log start offset 0, log end offset 600"},
-		{Number: 8, Changes: 3, Fails: false, Body: cellBodyChange2, Source: "README.md:190", Want: `expired
+		{Number: 7, Changes: 4, Fails: false, Body: cellBodyChange1, Source: "README.md:277", Want: "format 2, log start offset 0, log end offset 600"},
+		{Number: 8, Changes: 3, Fails: false, Body: cellBodyChange2, Source: "README.md:194", Want: `expired
   3 of 6 segments are deleted; offsets 303 to 599 remain, in 47860 bytes
   OK: a consumer at offset 352 reads on, and no more segments could have been deleted`},
-		{Number: 9, Changes: 2, Fails: false, Body: cellBodyChange3, Source: "README.md:118", Want: "PASSED"},
+		{Number: 9, Changes: 2, Fails: false, Body: cellBodyChange3, Source: "README.md:122", Want: "PASSED"},
 	})
 }
 
@@ -126,36 +126,36 @@ func cell01() {
 //line README.md:85
 func TestASmallSegmentedLog(t *testing.T) { cell.Run(t, 1) }
 
-//line README.md:120
+//line README.md:124
 func expired(sizes []int64, keep int64) int {
 	panic(lab.YourTurn("write expired"))
 }
 
 func cell02() {
-//line README.md:125
+//line README.md:129
 	lab.Grade(func() error { return grade.Retention(expired) })
 }
 
-//line README.md:125
+//line README.md:129
 func TestExerciseRetentionBySize(t *testing.T) { cell.Run(t, 2) }
 
-//line README.md:174
+//line README.md:178
 func keepTwo(sizes []int64, _ int64) int { return max(0, len(sizes)-2) }
 
 func cell03() {
-//line README.md:177
+//line README.md:181
 	const keep = 40_000
 	plug.Retention(expired, keep)
 	plug.Retention(keepTwo, keep)
 }
 
-//line README.md:177
+//line README.md:181
 func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:219
+//line README.md:223
 const small = 16 << 10
 
-//line README.md:221
+//line README.md:225
 func flights(segmentBytes int64) *commitlog.Log {
 	options := commitlog.Options{SegmentBytes: segmentBytes, Sync: commitlog.SyncOS}
 	log := lab.Must(commitlog.Open(lab.Fresh("04-segments"), options))
@@ -166,7 +166,7 @@ func flights(segmentBytes int64) *commitlog.Log {
 }
 
 func cell04() {
-//line README.md:231
+//line README.md:235
 	log := flights(small)
 	noon := time.Date(2001, 1, 2, 12, 0, 0, 0, time.UTC)
 	lab.Must(log.Retain(commitlog.Retention{Age: time.Since(noon)}))
@@ -179,10 +179,10 @@ func cell04() {
 	lab.ShowLog(log.Dir())
 }
 
-//line README.md:231
+//line README.md:235
 func TestDeleteByAge(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:293
+//line README.md:301
 func offsetAfterDeletingAll(rollFirst bool) int {
 	log := eightRecords()
 	old := log.bases()
@@ -198,15 +198,15 @@ func offsetAfterDeletingAll(rollFirst bool) int {
 }
 
 func cell05() {
-//line README.md:308
+//line README.md:316
 	fmt.Println("delete:            the next offset is", offsetAfterDeletingAll(false))
 	fmt.Println("roll, then delete: the next offset is", offsetAfterDeletingAll(true))
 }
 
-//line README.md:308
+//line README.md:316
 func TestWhenTheActiveSegmentExpires(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:335
+//line README.md:347
 func TestL04_AnExpiredActiveSegmentRollsAndGoes(t *testing.T) {
 	const week = 7 * 24 * time.Hour // every flight is older
 	log := flights(small)
@@ -220,7 +220,7 @@ func TestL04_AnExpiredActiveSegmentRollsAndGoes(t *testing.T) {
 	require.EqualValues(t, 600, log.EndOffset())
 }
 
-//line README.md:150
+//line README.md:154
 func expiredAnswer(sizes []int64, keep int64) int {
 	var total int64
 	for _, size := range sizes {
@@ -235,7 +235,7 @@ func expiredAnswer(sizes []int64, keep int64) int {
 	return n
 }
 
-//line README.md:230
+//line README.md:234
 func cellBodyChange1() {
 	log := flights(1 << 20)
 	noon := time.Date(2001, 1, 2, 12, 0, 0, 0, time.UTC)
@@ -249,23 +249,23 @@ func cellBodyChange1() {
 	lab.ShowLog(log.Dir())
 }
 
-//line README.md:269
+//line README.md:277
 func TestChange1(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:176
+//line README.md:180
 func cellBodyChange2() {
 	const keep = 40_000
 	plug.Retention(expiredAnswer, keep)
 	plug.Retention(keepTwo, keep)
 }
 
-//line README.md:190
+//line README.md:194
 func TestChange2(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:118
+//line README.md:122
 func cellBodyChange3() {
 	lab.Grade(func() error { return grade.Retention(expiredAnswer) })
 }
 
-//line README.md:118
+//line README.md:122
 func TestChange3(t *testing.T) { cell.Run(t, 9) }

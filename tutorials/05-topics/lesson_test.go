@@ -32,10 +32,10 @@ keyed: true
   partition 0 [AA56:boarding AA56:departed AA56:landed]
   partition 1 [NW12:boarding UA34:boarding NW12:departed UA34:departed NW12:landed UA34:landed]
   the board shows map[AA56:landed NW12:landed UA34:landed]`},
-		{Number: 3, Body: cell03, Source: "README.md:120", Want: `busiest of  4 partitions: 640 records keyed by airport, 278 keyed by flight
+		{Number: 3, Body: cell03, Source: "README.md:124", Want: `busiest of  4 partitions: 640 records keyed by airport, 278 keyed by flight
 busiest of 16 partitions: 535 records keyed by airport,  75 keyed by flight
 busiest of 64 partitions: 505 records keyed by airport,  25 keyed by flight`},
-		{Number: 4, Body: cell04, Source: "README.md:168", Want: `round-robin
+		{Number: 4, Body: cell04, Source: "README.md:176", Want: `round-robin
   send  [0] to partition 0  [1] to partition 1  [2] to partition 2
   send  [3] to partition 0  [4] to partition 1  [5] to partition 2
   send  [6] to partition 0  [7] to partition 1  [8] to partition 2
@@ -43,8 +43,8 @@ sticky
   send  [0 1 2] to partition 0
   send  [3 4 5] to partition 1
   send  [6 7 8] to partition 2`},
-		{Number: 5, Body: cell05, Source: "README.md:209", Want: "NOT STARTED: write partitionFor"},
-		{Number: 6, Body: cell06, Source: "README.md:258", Want: `partitionFor
+		{Number: 5, Body: cell05, Source: "README.md:221", Want: "NOT STARTED: write partitionFor"},
+		{Number: 6, Body: cell06, Source: "README.md:270", Want: `partitionFor
   NOT STARTED: write partitionFor, then run this cell again
 takeTurns
   partition 0:  333 flights from  88 airports █████████
@@ -54,15 +54,15 @@ takeTurns
   partition 4:  333 flights from  86 airports █████████
   partition 5:  333 flights from  90 airports █████████
   DAMAGE: the board shows an outdated flight for 82 of 150 airports`},
-		{Number: 7, Body: cell07, Source: "README.md:330", Want: `DTW:       [1 1 1]
+		{Number: 7, Body: cell07, Source: "README.md:342", Want: `DTW:       [1 1 1]
 empty key: [1 1 1]
 no key:    [0 1 2]`},
-		{Number: 9, Body: cell09, Source: "README.md:396", Want: `crc32   with 4 partitions: 759 of 1000 keys move
+		{Number: 9, Body: cell09, Source: "README.md:412", Want: `crc32   with 4 partitions: 759 of 1000 keys move
 sha256  with 4 partitions: 747 of 1000 keys move
 fnv1a   with 4 partitions: 756 of 1000 keys move
 murmur2 with 5 partitions: 798 of 1000 keys move`},
-		{Number: 10, Changes: 9, Fails: false, Body: cellBodyChange1, Source: "README.md:422", Want: "murmur2 with 8 partitions: 499 of 1000 keys move"},
-		{Number: 11, Changes: 6, Fails: false, Body: cellBodyChange2, Source: "README.md:276", Want: `partitionFor
+		{Number: 10, Changes: 9, Fails: false, Body: cellBodyChange1, Source: "README.md:442", Want: "murmur2 with 8 partitions: 499 of 1000 keys move"},
+		{Number: 11, Changes: 6, Fails: false, Body: cellBodyChange2, Source: "README.md:288", Want: `partitionFor
   partition 0:  357 flights from  21 airports █████████
   partition 1:  312 flights from  23 airports ████████
   partition 2:  509 flights from  36 airports █████████████
@@ -70,7 +70,7 @@ murmur2 with 5 partitions: 798 of 1000 keys move`},
   partition 4:  353 flights from  26 airports █████████
   partition 5:  196 flights from  25 airports █████
   OK: the board shows the latest flight for all 150 airports`},
-		{Number: 12, Changes: 5, Fails: false, Body: cellBodyChange3, Source: "README.md:199", Want: "PASSED"},
+		{Number: 12, Changes: 5, Fails: false, Body: cellBodyChange3, Source: "README.md:211", Want: "PASSED"},
 	})
 }
 
@@ -129,7 +129,7 @@ func TestASmallTopic(t *testing.T) { cell.Run(t, 2) }
 
 // busiest returns how many of 1,000 records go to the fullest partition.
 //
-//line README.md:101
+//line README.md:105
 func busiest(partitions int, key func(flight int) string) int {
 	load := make([]int, partitions)
 	for flight := range 1000 {
@@ -138,7 +138,7 @@ func busiest(partitions int, key func(flight int) string) int {
 	return slices.Max(load)
 }
 
-//line README.md:110
+//line README.md:114
 func byAirport(flight int) string {
 	if flight%2 == 0 {
 		return "ORD" // the hub
@@ -146,21 +146,21 @@ func byAirport(flight int) string {
 	return fmt.Sprint("airport ", flight%200)
 }
 
-//line README.md:117
+//line README.md:121
 func byFlight(flight int) string { return fmt.Sprint("UA", flight) }
 
 func cell03() {
-//line README.md:120
+//line README.md:124
 	for _, n := range []int{4, 16, 64} {
 		fmt.Printf("busiest of %2d partitions: %d records keyed by airport, %3d keyed by flight\n",
 			n, busiest(n, byAirport), busiest(n, byFlight))
 	}
 }
 
-//line README.md:120
+//line README.md:124
 func TestAHotKey(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:148
+//line README.md:156
 func sendNine(rule string, choose func(record int) (partition int)) {
 	fmt.Println(rule)
 	batches := map[int][]int{} // the waiting records, by partition
@@ -181,52 +181,52 @@ func sendNine(rule string, choose func(record int) (partition int)) {
 }
 
 func cell04() {
-//line README.md:168
+//line README.md:176
 	sendNine("round-robin", func(record int) int { return record % 3 })
 	sendNine("sticky", func(record int) int { return record / 3 })
 }
 
-//line README.md:168
+//line README.md:176
 func TestRecordsWithoutAKey(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:204
+//line README.md:216
 func partitionFor(key []byte, n int) int {
 	panic(lab.YourTurn("write partitionFor"))
 }
 
 func cell05() {
-//line README.md:209
+//line README.md:221
 	lab.Grade(func() error { return grade.Partitioner(partitionFor) })
 }
 
-//line README.md:209
+//line README.md:221
 func TestExerciseAPartitioner(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:250
+//line README.md:262
 var sent int
 
-//line README.md:252
+//line README.md:264
 func takeTurns(_ []byte, n int) int {
 	sent++
 	return sent % n
 }
 
 func cell06() {
-//line README.md:258
+//line README.md:270
 	const partitions = 6
 	streamplug.Partitioner(partitionFor, partitions)
 	streamplug.Partitioner(takeTurns, partitions)
 }
 
-//line README.md:258
+//line README.md:270
 func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:311
+//line README.md:323
 var ctx = context.Background()
 
 // openTopic opens an engine on a simulated disk, and its topic "flights", which it creates if needed.
 //
-//line README.md:313
+//line README.md:325
 func openTopic(disk *vfs.Mem, partitions int, p topic.Partitioner) (*engine.Engine, *stream.TopicHandle) {
 	e := lab.Must(engine.Open("data", engine.Options{FS: disk}))
 	return e, lab.Must(e.OpenTopic(ctx, "flights", partitions, p))
@@ -234,7 +234,7 @@ func openTopic(disk *vfs.Mem, partitions int, p topic.Partitioner) (*engine.Engi
 
 // route appends a record for each key, and returns the partitions that they went to.
 //
-//line README.md:319
+//line README.md:331
 func route(flights *stream.TopicHandle, keys ...[]byte) (partitions []int) {
 	for _, key := range keys {
 		partitions = append(partitions, lab.Must(flights.Append(ctx, record.Record{Key: key})).Partition)
@@ -242,11 +242,11 @@ func route(flights *stream.TopicHandle, keys ...[]byte) (partitions []int) {
 	return partitions
 }
 
-//line README.md:327
+//line README.md:339
 var dtw, empty = []byte("DTW"), []byte{}
 
 func cell07() {
-//line README.md:330
+//line README.md:342
 	const partitions = 4
 	e, flights := openTopic(vfs.NewMem(), partitions, topic.Murmur2)
 	defer e.Close()
@@ -255,10 +255,10 @@ func cell07() {
 	fmt.Println("no key:   ", route(flights, nil, nil, nil))
 }
 
-//line README.md:330
+//line README.md:342
 func TestTheEnginesRouting(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:362
+//line README.md:378
 func TestL05_RecordsWithTheSameKeyStayInOrder(t *testing.T) {
 	e, flights := openTopic(vfs.NewMem(), 4, topic.Murmur2)
 	defer e.Close()
@@ -271,7 +271,7 @@ func TestL05_RecordsWithTheSameKeyStayInOrder(t *testing.T) {
 	require.Len(t, slices.Compact(route(flights, empty, empty, empty)), 1, "an empty key is a key")
 }
 
-//line README.md:384
+//line README.md:400
 func printMoved(p topic.Partitioner, partitions int) {
 	moved := 0
 	for number := range 1000 {
@@ -284,22 +284,22 @@ func printMoved(p topic.Partitioner, partitions int) {
 }
 
 func cell09() {
-//line README.md:396
+//line README.md:412
 	printMoved(topic.CRC32, 4)
 	printMoved(topic.SHA256, 4)
 	printMoved(topic.FNV1a, 4)
 	printMoved(topic.Murmur2, 5)
 }
 
-//line README.md:396
+//line README.md:412
 func TestWhenAKeyMoves(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:236
+//line README.md:248
 func partitionForAnswer(key []byte, n int) int {
 	return int(crc32.ChecksumIEEE(key) % uint32(n))
 }
 
-//line README.md:395
+//line README.md:411
 func cellBodyChange1() {
 	printMoved(topic.CRC32, 4)
 	printMoved(topic.SHA256, 4)
@@ -307,23 +307,23 @@ func cellBodyChange1() {
 	printMoved(topic.Murmur2, 8)
 }
 
-//line README.md:422
+//line README.md:442
 func TestChange1(t *testing.T) { cell.Run(t, 10) }
 
-//line README.md:257
+//line README.md:269
 func cellBodyChange2() {
 	const partitions = 6
 	streamplug.Partitioner(partitionForAnswer, partitions)
 	streamplug.Partitioner(takeTurns, partitions)
 }
 
-//line README.md:276
+//line README.md:288
 func TestChange2(t *testing.T) { cell.Run(t, 11) }
 
-//line README.md:199
+//line README.md:211
 func cellBodyChange3() {
 	lab.Grade(func() error { return grade.Partitioner(partitionForAnswer) })
 }
 
-//line README.md:199
+//line README.md:211
 func TestChange3(t *testing.T) { cell.Run(t, 12) }

@@ -27,14 +27,14 @@ func TestMain(m *testing.M) {
 		{Number: 1, Body: cell01, Source: "README.md:37", Want: "topic flights, partition 0, offset 3, timestamp …"},
 		{Number: 2, Body: cell02, Source: "README.md:87", Want: `Send       requests: 300, fsyncs: 300
 SendAsync  requests:   1, fsyncs:   1`},
-		{Number: 3, Body: cell03, Source: "README.md:163", Want: `board reads       [0 1 2]
+		{Number: 3, Body: cell03, Source: "README.md:167", Want: `board reads       [0 1 2]
 board reads       [3 4 5]
 after the restart [3 4 5]
 billing reads     [0 1 2]`},
-		{Number: 4, Body: cell04, Source: "README.md:212", Want: "NOT STARTED: write consumeAll"},
-		{Number: 5, Body: cell05, Source: "README.md:288", Want: `handle, then commit: [0 1 2 3 3 4 5 6 7 8]
+		{Number: 4, Body: cell04, Source: "README.md:220", Want: "NOT STARTED: write consumeAll"},
+		{Number: 5, Body: cell05, Source: "README.md:296", Want: `handle, then commit: [0 1 2 3 3 4 5 6 7 8]
 commit, then handle: [0 1 2 3 6 7 8]`},
-		{Number: 7, Body: cell07, Source: "README.md:337", Want: `consumeAll
+		{Number: 7, Body: cell07, Source: "README.md:349", Want: `consumeAll
   NOT STARTED: write consumeAll, then run this cell again
 commitOnce
   starts at offset 0, bills 130 flights, and is killed
@@ -42,21 +42,21 @@ commitOnce
   starts at offset 0, bills 990 flights, and is killed
   starts at offset 0, bills 1000 flights, and returns
   DAMAGE: a single restart bills 990 flights again, and the limit is 100`},
-		{Number: 8, Body: cell08, Source: "README.md:398", Want: `never committed: starts at 9
+		{Number: 8, Body: cell08, Source: "README.md:410", Want: `never committed: starts at 9
 committed 0:     starts at 0`},
-		{Number: 9, Body: cell09, Source: "README.md:428", Want: `position: 3
+		{Number: 9, Body: cell09, Source: "README.md:444", Want: `position: 3
 a restart resumes at: 9
 committing the position: consumer: cannot commit offset 3 for board in flights/0: it is below the committed offset 9; to replay, seek without committing
 records past the end: 0`},
-		{Number: 10, Changes: 7, Fails: false, Body: cellBodyChange1, Source: "README.md:372", Want: `  starts at offset 1000, bills 0 flights, and returns
+		{Number: 10, Changes: 7, Fails: false, Body: cellBodyChange1, Source: "README.md:384", Want: `  starts at offset 1000, bills 0 flights, and returns
   DAMAGE: 870 of 1000 flights are never billed`},
-		{Number: 11, Changes: 7, Fails: false, Body: cellBodyChange2, Source: "README.md:353", Want: `consumeAll
+		{Number: 11, Changes: 7, Fails: false, Body: cellBodyChange2, Source: "README.md:365", Want: `consumeAll
   starts at offset 0, bills 130 flights, and is killed
   starts at offset 100, bills 375 flights, and is killed
   starts at offset 450, bills 540 flights, and is killed
   starts at offset 950, bills 50 flights, and returns
   OK: every flight is billed, 95 of them more than once`},
-		{Number: 12, Changes: 4, Fails: false, Body: cellBodyChange3, Source: "README.md:203", Want: "PASSED"},
+		{Number: 12, Changes: 4, Fails: false, Body: cellBodyChange3, Source: "README.md:211", Want: "PASSED"},
 	})
 }
 
@@ -132,14 +132,14 @@ func cell02() {
 //line README.md:87
 func TestWhatBatchingBuys(t *testing.T) { cell.Run(t, 2) }
 
-//line README.md:128
+//line README.md:132
 type Consumer struct {
 	name             string
 	flights, commits *stream.TopicHandle
 	position         int64
 }
 
-//line README.md:134
+//line README.md:138
 func NewConsumer(e *engine.Engine, name string) *Consumer {
 	c := &Consumer{name: name, flights: lab.Must(e.Topic(ctx, "flights"))}
 	c.commits = lab.Must(e.OpenTopic(ctx, "commits", 1, nil))
@@ -154,7 +154,7 @@ func NewConsumer(e *engine.Engine, name string) *Consumer {
 
 // Fetch reads up to n records and returns their offsets.
 //
-//line README.md:146
+//line README.md:150
 func (c *Consumer) Fetch(n int) (offsets []int64) {
 	for r, err := range c.flights.Records(ctx, 0, c.position) {
 		lab.Check(err)
@@ -166,13 +166,13 @@ func (c *Consumer) Fetch(n int) (offsets []int64) {
 	return offsets
 }
 
-//line README.md:158
+//line README.md:162
 func (c *Consumer) Commit() {
 	lab.Must(c.commits.Append(ctx, record.Record{Key: []byte(c.name), Value: fmt.Append(nil, c.position)}))
 }
 
 func cell03() {
-//line README.md:163
+//line README.md:167
 	e := newEngine(9)
 	defer e.Close()
 	c := NewConsumer(e, "board")
@@ -184,31 +184,31 @@ func cell03() {
 	fmt.Println("billing reads    ", NewConsumer(e, "billing").Fetch(3))
 }
 
-//line README.md:163
+//line README.md:167
 func TestASmallConsumer(t *testing.T) { cell.Run(t, 3) }
 
 // c.Fetch(ctx, n) returns ([]record.Record, error): up to n records, or none at the end of the log.
 // It moves the position past all of them. c.Commit(ctx) saves the position and returns an error.
 //
-//line README.md:205
+//line README.md:213
 func consumeAll(c *stream.Consumer, handle func(record.Record)) {
 	panic(lab.YourTurn("write consumeAll"))
 }
 
 func cell04() {
-//line README.md:212
+//line README.md:220
 	lab.Grade(func() error { return grade.ConsumerLoop(consumeAll) })
 }
 
-//line README.md:212
+//line README.md:220
 func TestExerciseALoopThatLosesNothing(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:258
+//line README.md:266
 func board(e *engine.Engine) *stream.Consumer {
 	return lab.Must(e.Consumer(ctx, stream.ConsumerOptions{ID: "board", Topic: "flights"}))
 }
 
-//line README.md:262
+//line README.md:270
 func handledWithCrash(commitFirst bool) (handled []int64) {
 	e := newEngine(9)
 	defer e.Close()
@@ -235,21 +235,21 @@ func handledWithCrash(commitFirst bool) (handled []int64) {
 }
 
 func cell05() {
-//line README.md:288
+//line README.md:296
 	fmt.Println("handle, then commit:", handledWithCrash(false))
 	fmt.Println("commit, then handle:", handledWithCrash(true))
 }
 
-//line README.md:288
+//line README.md:296
 func TestCommitBeforeOrAfter(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:315
+//line README.md:327
 func TestL06_CommittingAfterHandlingLosesNothing(t *testing.T) {
 	require.Equal(t, []int64{0, 1, 2, 3, 3, 4, 5, 6, 7, 8}, handledWithCrash(false))
 	require.Equal(t, []int64{0, 1, 2, 3, 6, 7, 8}, handledWithCrash(true), "control: committing first")
 }
 
-//line README.md:328
+//line README.md:340
 func commitOnce(c *stream.Consumer, handle func(record.Record)) {
 	records := lab.Must(c.Fetch(ctx, 1000))
 	for _, r := range records {
@@ -259,17 +259,17 @@ func commitOnce(c *stream.Consumer, handle func(record.Record)) {
 }
 
 func cell07() {
-//line README.md:337
+//line README.md:349
 	killAt := []int64{130, 475, 990}
 	streamplug.ConsumerLoop(consumeAll, killAt...)
 	streamplug.ConsumerLoop(commitOnce, killAt...)
 }
 
-//line README.md:337
+//line README.md:349
 func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 7) }
 
 func cell08() {
-//line README.md:398
+//line README.md:410
 	e := newEngine(9)
 	defer e.Close()
 	latest := stream.ConsumerOptions{ID: "board", Topic: "flights", Reset: stream.ResetToLatest}
@@ -278,11 +278,11 @@ func cell08() {
 	fmt.Println("committed 0:     starts at", lab.Must(e.Consumer(ctx, latest)).Position())
 }
 
-//line README.md:398
+//line README.md:410
 func TestWhereDoesAConsumerStart(t *testing.T) { cell.Run(t, 8) }
 
 func cell09() {
-//line README.md:428
+//line README.md:444
 	e := newEngine(9)
 	defer e.Close()
 	c := board(e)
@@ -297,10 +297,10 @@ func cell09() {
 	fmt.Println("records past the end:", len(lab.Must(c.Fetch(ctx, 2))))
 }
 
-//line README.md:428
+//line README.md:444
 func TestReplay(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:237
+//line README.md:245
 func consumeAllAnswer(c *stream.Consumer, handle func(record.Record)) {
 	for {
 		records := lab.Must(c.Fetch(ctx, 50))
@@ -314,7 +314,7 @@ func consumeAllAnswer(c *stream.Consumer, handle func(record.Record)) {
 	}
 }
 
-//line README.md:328
+//line README.md:340
 func commitOnceChange1(c *stream.Consumer, handle func(record.Record)) {
 	records := lab.Must(c.Fetch(ctx, 1000))
 	lab.Check(c.Commit(ctx))
@@ -324,30 +324,30 @@ func commitOnceChange1(c *stream.Consumer, handle func(record.Record)) {
 	lab.Check(c.Commit(ctx))
 }
 
-//line README.md:337
+//line README.md:349
 func cellBodyChange1() {
 	killAt := []int64{130, 475, 990}
 	streamplug.ConsumerLoop(consumeAll, killAt...)
 	streamplug.ConsumerLoop(commitOnceChange1, killAt...)
 }
 
-//line README.md:372
+//line README.md:384
 func TestChange1(t *testing.T) { cell.Run(t, 10) }
 
-//line README.md:336
+//line README.md:348
 func cellBodyChange2() {
 	killAt := []int64{130, 475, 990}
 	streamplug.ConsumerLoop(consumeAllAnswer, killAt...)
 	streamplug.ConsumerLoop(commitOnce, killAt...)
 }
 
-//line README.md:353
+//line README.md:365
 func TestChange2(t *testing.T) { cell.Run(t, 11) }
 
-//line README.md:203
+//line README.md:211
 func cellBodyChange3() {
 	lab.Grade(func() error { return grade.ConsumerLoop(consumeAllAnswer) })
 }
 
-//line README.md:203
+//line README.md:211
 func TestChange3(t *testing.T) { cell.Run(t, 12) }

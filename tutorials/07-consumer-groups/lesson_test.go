@@ -33,15 +33,15 @@ generation 3: c joins
 generation 4: b times out
   a        flights/0 flights/2
   c        flights/1 flights/3`},
-		{Number: 3, Body: cell03, Source: "README.md:166", Want: `check generation false  committed offset 50, b's error: <nil>
+		{Number: 3, Body: cell03, Source: "README.md:170", Want: `check generation false  committed offset 50, b's error: <nil>
 check generation true   committed offset 80, b's error: stale generation 2 (current: 3)`},
-		{Number: 5, Body: cell05, Source: "README.md:243", Want: `barrier: false
+		{Number: 5, Body: cell05, Source: "README.md:251", Want: `barrier: false
   b sends JoinGroup: a reads [0 1 2 3], b reads [1 3], waiting []
   a sends JoinGroup: a reads [0 2], b reads [1 3], waiting []
 barrier: true
   b sends JoinGroup: a reads [0 1 2 3], b reads [], waiting [b]
   a sends JoinGroup: a reads [0 2], b reads [1 3], waiting []`},
-		{Number: 6, Body: cell06, Source: "README.md:289", Want: `b -> coordinator: JoinGroup
+		{Number: 6, Body: cell06, Source: "README.md:301", Want: `b -> coordinator: JoinGroup
 a -> coordinator: Heartbeat
 a <- coordinator: rebalance in progress
 a -> coordinator: JoinGroup
@@ -51,22 +51,22 @@ a -> coordinator: SyncGroup
 a <- coordinator: partitions [0 2]
 b -> coordinator: SyncGroup
 b <- coordinator: partitions [1 3]`},
-		{Number: 7, Body: cell07, Source: "README.md:379", Want: "NOT STARTED: write assign"},
-		{Number: 8, Body: cell08, Source: "README.md:453", Want: `assign
+		{Number: 7, Body: cell07, Source: "README.md:395", Want: "NOT STARTED: write assign"},
+		{Number: 8, Body: cell08, Source: "README.md:469", Want: `assign
   NOT STARTED: write assign, then run this cell again
 equalShares
   a reads  25 records from [flights/0]
   b reads  25 records from [flights/1]
   c reads  25 records from [flights/2]
   DAMAGE: nobody reads the 75 records in [delays/0 delays/1 flights/3], and there is no error`},
-		{Number: 9, Changes: 6, Fails: false, Body: cellBodyChange1, Source: "README.md:337", Want: `b <- coordinator: partitions []
+		{Number: 9, Changes: 6, Fails: false, Body: cellBodyChange1, Source: "README.md:353", Want: `b <- coordinator: partitions []
 b <- coordinator: partitions [2 3]`},
-		{Number: 10, Changes: 8, Fails: false, Body: cellBodyChange2, Source: "README.md:467", Want: `assign
+		{Number: 10, Changes: 8, Fails: false, Body: cellBodyChange2, Source: "README.md:483", Want: `assign
   a reads  50 records from [flights/0 flights/2]
   b reads  50 records from [flights/1 flights/3]
   c reads  50 records from [delays/0 delays/1]
   OK: each of the 150 records is read by exactly one member`},
-		{Number: 11, Changes: 7, Fails: false, Body: cellBodyChange3, Source: "README.md:368", Want: "PASSED"},
+		{Number: 11, Changes: 7, Fails: false, Body: cellBodyChange3, Source: "README.md:384", Want: "PASSED"},
 	})
 }
 
@@ -150,14 +150,14 @@ func cell02() {
 //line README.md:80
 func TestASmallCoordinator(t *testing.T) { cell.Run(t, 2) }
 
-//line README.md:137
+//line README.md:141
 type Commit struct {
 	Generation int32 // the latest generation that the sender knows of
 	Partition  int
 	Offset     int64
 }
 
-//line README.md:143
+//line README.md:147
 func (c *Coordinator) Commit(r Commit, checkGeneration bool) error {
 	if checkGeneration && r.Generation != c.generation {
 		return fmt.Errorf("stale generation %d (current: %d)", r.Generation, c.generation)
@@ -166,7 +166,7 @@ func (c *Coordinator) Commit(r Commit, checkGeneration bool) error {
 	return nil
 }
 
-//line README.md:151
+//line README.md:155
 func zombieCommit(checkGeneration bool) (committed int64, err error) {
 	c := NewCoordinator()
 	c.Heartbeat("a")
@@ -182,17 +182,17 @@ func zombieCommit(checkGeneration bool) (committed int64, err error) {
 }
 
 func cell03() {
-//line README.md:166
+//line README.md:170
 	for _, check := range []bool{false, true} {
 		committed, err := zombieCommit(check)
 		fmt.Printf("check generation %-5v  committed offset %d, b's error: %v\n", check, committed, err)
 	}
 }
 
-//line README.md:166
+//line README.md:170
 func TestAZombie(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:197
+//line README.md:205
 func TestL07_GenerationsFenceZombies(t *testing.T) {
 	committed, _ := zombieCommit(true)
 	require.EqualValues(t, 80, committed)
@@ -206,13 +206,13 @@ func TestL07_GenerationsFenceZombies(t *testing.T) {
 	require.NoError(t, g.Commit("a", current, partition, offset))
 }
 
-//line README.md:220
+//line README.md:228
 type Handover struct {
 	reading map[string][]int // the partitions that each member believes it owns
 	waiting []string         // the members whose JoinGroup has no response yet
 }
 
-//line README.md:225
+//line README.md:233
 func (h *Handover) JoinGroup(member string, barrier bool) {
 	h.reading[member] = nil
 	h.waiting = append(h.waiting, member)
@@ -231,7 +231,7 @@ func (h *Handover) JoinGroup(member string, barrier bool) {
 }
 
 func cell05() {
-//line README.md:243
+//line README.md:251
 	for _, barrier := range []bool{false, true} {
 		fmt.Println("barrier:", barrier)
 		h := &Handover{reading: map[string][]int{"a": {0, 1, 2, 3}}}
@@ -243,11 +243,11 @@ func cell05() {
 	}
 }
 
-//line README.md:243
+//line README.md:251
 func TestTheBarrier(t *testing.T) { cell.Run(t, 5) }
 
 func cell06() {
-//line README.md:289
+//line README.md:301
 	g := livegroup.Start(4)
 	defer g.Close()
 	options := stream.MemberOptions{Assignor: "roundrobin"}
@@ -256,7 +256,7 @@ func cell06() {
 	g.ShowRebalance()
 }
 
-//line README.md:289
+//line README.md:301
 func TestTwoLiveConsumers(t *testing.T) { cell.Run(t, 6) }
 
 // group.Subscriber is struct{ Member string; Topics []string; Owned []Partition }; you can ignore Owned.
@@ -264,20 +264,20 @@ func TestTwoLiveConsumers(t *testing.T) { cell.Run(t, 6) }
 // members is sorted by name, and counts has each topic's number of partitions.
 // The result maps a member's name to its partitions.
 //
-//line README.md:370
+//line README.md:386
 func assign(members []group.Subscriber, counts map[string]int) map[string][]group.Partition {
 	panic(lab.YourTurn("write assign"))
 }
 
 func cell07() {
-//line README.md:379
+//line README.md:395
 	lab.Grade(func() error { return grade.Assignor(assign) })
 }
 
-//line README.md:379
+//line README.md:395
 func TestExerciseAnAssignor(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:441
+//line README.md:457
 func equalShares(members []group.Subscriber, counts map[string]int) map[string][]group.Partition {
 	out := map[string][]group.Partition{}
 	for topic, n := range counts {
@@ -290,15 +290,15 @@ func equalShares(members []group.Subscriber, counts map[string]int) map[string][
 }
 
 func cell08() {
-//line README.md:453
+//line README.md:469
 	kafkaplug.Assignor(assign)
 	kafkaplug.Assignor(equalShares)
 }
 
-//line README.md:453
+//line README.md:469
 func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:409
+//line README.md:425
 func assignAnswer(members []group.Subscriber, counts map[string]int) map[string][]group.Partition {
 	out := map[string][]group.Partition{}
 	for _, topic := range slices.Sorted(maps.Keys(counts)) {
@@ -317,7 +317,7 @@ func assignAnswer(members []group.Subscriber, counts map[string]int) map[string]
 	return out
 }
 
-//line README.md:288
+//line README.md:300
 func cellBodyChange1() {
 	g := livegroup.Start(4)
 	defer g.Close()
@@ -327,22 +327,22 @@ func cellBodyChange1() {
 	g.ShowRebalance()
 }
 
-//line README.md:337
+//line README.md:353
 func TestChange1(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:452
+//line README.md:468
 func cellBodyChange2() {
 	kafkaplug.Assignor(assignAnswer)
 	kafkaplug.Assignor(equalShares)
 }
 
-//line README.md:467
+//line README.md:483
 func TestChange2(t *testing.T) { cell.Run(t, 10) }
 
-//line README.md:368
+//line README.md:384
 func cellBodyChange3() {
 	lab.Grade(func() error { return grade.Assignor(assignAnswer) })
 }
 
-//line README.md:368
+//line README.md:384
 func TestChange3(t *testing.T) { cell.Run(t, 11) }

@@ -25,7 +25,7 @@ func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
 		{Number: 2, Body: cell02, Source: "README.md:63", Want: `wrote 00 00 00 0c 00 12 00 00 00 00 00 07 00 02 6d 65
 read  00 00 01 84 00 00 00 07 00 00`},
-		{Number: 3, Body: cell03, Source: "README.md:93", Want: `0000  00 00 00 0c                                      length          12
+		{Number: 3, Body: cell03, Source: "README.md:97", Want: `0000  00 00 00 0c                                      length          12
 0004  00 12                                            api_key         18
 0006  00 00                                            api_version     0
 0008  00 00 00 07                                      correlation_id  7
@@ -37,7 +37,7 @@ read  00 00 01 84 00 00 00 07 00 00`},
 000e  00 00                                            api_key         0
 0010  00 00                                            min_version     0
 0012  00 0c                                            max_version     12`},
-		{Number: 4, Body: cell04, Source: "README.md:157", Want: `0000  00 00 00 48                                      length                72
+		{Number: 4, Body: cell04, Source: "README.md:161", Want: `0000  00 00 00 48                                      length                72
 0004  00 00 00 07                                      correlation_id        7
 0008  00 00 00 01                                      broker_count          1
 000c  00 00 00 01                                      broker_id             1
@@ -50,7 +50,7 @@ read  00 00 01 84 00 00 00 07 00 00`},
 0032  00 00                                            partition_error_code  0
 0034  00 00 00 00                                      partition             0
 0038  00 00 00 01                                      leader_id             1`},
-		{Number: 5, Body: cell05, Source: "README.md:218", Want: `0000  00 00 00 2f                                      length           47
+		{Number: 5, Body: cell05, Source: "README.md:222", Want: `0000  00 00 00 2f                                      length           47
 0004  00 00 00 07                                      correlation_id   7
 0008  00 00 00 01                                      topic_count      1
 000c  00 07 66 6c 69 67 68 74 73                       topic            flights
@@ -58,19 +58,19 @@ read  00 00 01 84 00 00 00 07 00 00`},
 0019  00 00 00 00                                      partition        0
 001d  00 00                                            error_code       0
 001f  00 00 00 00 00 00 00 00                          base_offset      0`},
-		{Number: 7, Body: cell07, Source: "README.md:331", Want: `error NONE, high watermark 2
+		{Number: 7, Body: cell07, Source: "README.md:335", Want: `error NONE, high watermark 2
 sent 78 bytes, fetched 78
 base_offset changed from 00 00 00 00 00 00 00 00 to 00 00 00 00 00 00 00 01`},
-		{Number: 8, Body: cell08, Source: "README.md:395", Want: "NOT STARTED: write readFrame"},
-		{Number: 9, Body: cell09, Source: "README.md:457", Want: `readFrame
+		{Number: 8, Body: cell08, Source: "README.md:403", Want: "NOT STARTED: write readFrame"},
+		{Number: 9, Body: cell09, Source: "README.md:465", Want: `readFrame
   NOT STARTED: write readFrame, then run this cell again
 oneRead
   DAMAGE: the consumer loses its place after 0 flights: the read of response 1 does not end where the frame does`},
-		{Number: 10, Changes: 5, Fails: true, Body: cellBodyChange1, Source: "README.md:239", Want: "panic: the broker closed the connection…"},
-		{Number: 11, Changes: 9, Fails: false, Body: cellBodyChange2, Source: "README.md:470", Want: `readFrame
+		{Number: 10, Changes: 5, Fails: true, Body: cellBodyChange1, Source: "README.md:243", Want: "panic: the broker closed the connection…"},
+		{Number: 11, Changes: 9, Fails: false, Body: cellBodyChange2, Source: "README.md:478", Want: `readFrame
   1000 flights arrive in 10 responses, and every checksum matches
   OK: a broken connection and an oversized response are reported too`},
-		{Number: 12, Changes: 8, Fails: false, Body: cellBodyChange3, Source: "README.md:382", Want: "PASSED"},
+		{Number: 12, Changes: 8, Fails: false, Body: cellBodyChange3, Source: "README.md:390", Want: "PASSED"},
 	})
 }
 
@@ -120,7 +120,7 @@ func cell02() {
 func TestApiVersionsAgreeOnALayout(t *testing.T) { cell.Run(t, 2) }
 
 func cell03() {
-//line README.md:93
+//line README.md:97
 	broker := startBroker()
 	defer lab.StopBroker("08-wire")
 	request := newRequest(apiVersions, 0)
@@ -134,10 +134,10 @@ func cell03() {
 	r.Show()
 }
 
-//line README.md:93
+//line README.md:97
 func TestApiVersionsAgreeOnALayout2(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:129
+//line README.md:133
 func metadata(bootstrap string) (leader string, r *rawkafka.Message) {
 	request := newRequest(apiMetadata, 0)
 	request.Put("topic_count", int32(1))
@@ -166,22 +166,22 @@ func metadata(bootstrap string) (leader string, r *rawkafka.Message) {
 }
 
 func cell04() {
-//line README.md:157
+//line README.md:161
 	_, response := metadata(startBroker())
 	defer lab.StopBroker("08-wire")
 	response.Show()
 }
 
-//line README.md:157
+//line README.md:161
 func TestMetadataFindTheLeader(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:189
+//line README.md:193
 func batch(value string) []byte {
 	r := record.Record{Timestamp: time.Date(2001, 1, 1, 0, 47, 0, 0, time.UTC), Value: []byte(value)}
 	return lab.Must(record.V2.AppendFrames(nil, []record.Record{r}, record.Encoding{}))
 }
 
-//line README.md:194
+//line README.md:198
 func produceRequest(batch []byte) *rawkafka.Message {
 	m := newRequest(apiProduce, 3)
 	m.Put("transactional_id", int16(-1)) // a null string; unused until lesson 18
@@ -197,7 +197,7 @@ func produceRequest(batch []byte) *rawkafka.Message {
 
 // produce is the core of a producer: find the leader, send, and start over after an error.
 //
-//line README.md:207
+//line README.md:211
 func produce(bootstrap string, request *rawkafka.Message) (response *rawkafka.Message) {
 	rawkafka.Retry(func() string {
 		leader, _ := metadata(bootstrap)
@@ -208,17 +208,17 @@ func produce(bootstrap string, request *rawkafka.Message) (response *rawkafka.Me
 }
 
 func cell05() {
-//line README.md:218
+//line README.md:222
 	response := produce(startBroker(), produceRequest(batch("DTW to LAS")))
 	defer lab.StopBroker("08-wire")
 	response.Int64("base_offset") // we skip the last two fields
 	response.Show()
 }
 
-//line README.md:218
+//line README.md:222
 func TestProduceAppendABatch(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:271
+//line README.md:275
 func TestL08_ASingleBrokerAcceptsTheBatch(t *testing.T) {
 	brokers := kafkatest.Start(t, kafkatest.Options{Brokers: 3}).Addrs()
 	rawkafka.CreateTopic(brokers[0], topic)
@@ -233,7 +233,7 @@ func TestL08_ASingleBrokerAcceptsTheBatch(t *testing.T) {
 	}
 }
 
-//line README.md:314
+//line README.md:318
 func fetchRequest(offset int64) *rawkafka.Message {
 	m := newRequest(apiFetch, 4)
 	m.Put("replica_id", int32(-1))    // -1 for a consumer; a follower sends its broker id
@@ -251,7 +251,7 @@ func fetchRequest(offset int64) *rawkafka.Message {
 }
 
 func cell07() {
-//line README.md:331
+//line README.md:335
 	broker := startBroker()
 	defer lab.StopBroker("08-wire")
 	sent := batch("HNL to SFO")
@@ -275,28 +275,28 @@ func cell07() {
 	}
 }
 
-//line README.md:331
+//line README.md:335
 func TestFetchReadItBack(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:388
+//line README.md:396
 func readFrame(r io.Reader, limit int) ([]byte, error) {
 	panic(lab.YourTurn("write readFrame"))
 }
 
-//line README.md:392
+//line README.md:400
 var be = binary.BigEndian
 
 func cell08() {
-//line README.md:395
+//line README.md:403
 	lab.Grade(func() error { return grade.FrameReader(readFrame) })
 }
 
-//line README.md:395
+//line README.md:403
 func TestExerciseReadAFrame(t *testing.T) { cell.Run(t, 8) }
 
 // oneRead assumes that each Read returns one whole message.
 //
-//line README.md:449
+//line README.md:457
 func oneRead(r io.Reader, limit int) ([]byte, error) {
 	buffer := make([]byte, 4+limit)
 	n, err := r.Read(buffer)
@@ -304,17 +304,17 @@ func oneRead(r io.Reader, limit int) ([]byte, error) {
 }
 
 func cell09() {
-//line README.md:457
+//line README.md:465
 	broker := startBroker()
 	defer lab.StopBroker("08-wire")
 	plug.FrameReader(readFrame, broker)
 	plug.FrameReader(oneRead, broker)
 }
 
-//line README.md:457
+//line README.md:465
 func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:422
+//line README.md:430
 func readFrameAnswer(r io.Reader, limit int) ([]byte, error) {
 	var prefix [4]byte
 	if _, err := io.ReadFull(r, prefix[:]); err != nil {
@@ -332,7 +332,7 @@ func readFrameAnswer(r io.Reader, limit int) ([]byte, error) {
 	return body, err
 }
 
-//line README.md:194
+//line README.md:198
 func produceRequestChange1(batch []byte) *rawkafka.Message {
 	m := newRequest(apiProduce, 3)
 	m.Put("transactional_id", int16(-1)) // a null string; unused until lesson 18
@@ -346,7 +346,7 @@ func produceRequestChange1(batch []byte) *rawkafka.Message {
 	return m
 }
 
-//line README.md:217
+//line README.md:221
 func cellBodyChange1() {
 	response := produce(startBroker(), produceRequestChange1(batch("DTW to LAS")))
 	defer lab.StopBroker("08-wire")
@@ -354,10 +354,10 @@ func cellBodyChange1() {
 	response.Show()
 }
 
-//line README.md:239
+//line README.md:243
 func TestChange1(t *testing.T) { cell.Run(t, 10) }
 
-//line README.md:456
+//line README.md:464
 func cellBodyChange2() {
 	broker := startBroker()
 	defer lab.StopBroker("08-wire")
@@ -365,13 +365,13 @@ func cellBodyChange2() {
 	plug.FrameReader(oneRead, broker)
 }
 
-//line README.md:470
+//line README.md:478
 func TestChange2(t *testing.T) { cell.Run(t, 11) }
 
-//line README.md:382
+//line README.md:390
 func cellBodyChange3() {
 	lab.Grade(func() error { return grade.FrameReader(readFrameAnswer) })
 }
 
-//line README.md:382
+//line README.md:390
 func TestChange3(t *testing.T) { cell.Run(t, 12) }

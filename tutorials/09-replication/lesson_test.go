@@ -30,7 +30,7 @@ only broker 1 accepts writes
   broker 1 acknowledges ORD-LGA at offset 1
   broker 1 has [DTW-ATL ORD-LGA]
   broker 2 has [DTW-ATL ORD-LGA]`},
-		{Number: 3, Body: cell03, Source: "README.md:195", Want: `1. A consumer reads [DTW-ATL ORD-LGA]
+		{Number: 3, Body: cell03, Source: "README.md:199", Want: `1. A consumer reads [DTW-ATL ORD-LGA]
    broker 1  leader, ISR [1 2 3]  HW 2  0:DTW-ATL  1:ORD-LGA
    broker 2  follower             HW 1  0:DTW-ATL
    broker 3  follower             HW 2  0:DTW-ATL  1:ORD-LGA
@@ -38,8 +38,8 @@ only broker 1 accepts writes
    broker 1  down               HW 2  0:DTW-ATL  1:ORD-LGA
    broker 2  leader, ISR [2 3]  HW 1  0:DTW-ATL
    broker 3  follower           HW 2  0:DTW-ATL  1:ORD-LGA`},
-		{Number: 4, Body: cell04, Source: "README.md:240", Want: "NOT STARTED: write highWatermark"},
-		{Number: 5, Body: cell05, Source: "README.md:282", Want: `LOST: a consumer has read ORD-LGA at offset 1,
+		{Number: 4, Body: cell04, Source: "README.md:248", Want: "NOT STARTED: write highWatermark"},
+		{Number: 5, Body: cell05, Source: "README.md:290", Want: `LOST: a consumer has read ORD-LGA at offset 1,
 but the new leader, broker 2, does not have it.
 1. Every live replica stores DTW-ATL, and it is acknowledged
    highWatermark([1 0 0]) returned 1
@@ -55,9 +55,9 @@ but the new leader, broker 2, does not have it.
    broker 1  down               HW 2  0:DTW-ATL  1:ORD-LGA
    broker 2  leader, ISR [2 3]  HW 1  0:DTW-ATL
    broker 3  follower           HW 2  0:DTW-ATL  1:ORD-LGA`},
-		{Number: 6, Body: cell06, Source: "README.md:341", Want: "NOT STARTED: write highWatermark, then run this cell again"},
-		{Number: 7, Body: cell07, Source: "README.md:384", Want: "NOT STARTED: write highWatermark, then run this cell again"},
-		{Number: 8, Body: cell08, Source: "README.md:413", Want: `1. A consumer reads [DTW-ATL]
+		{Number: 6, Body: cell06, Source: "README.md:349", Want: "NOT STARTED: write highWatermark, then run this cell again"},
+		{Number: 7, Body: cell07, Source: "README.md:392", Want: "NOT STARTED: write highWatermark, then run this cell again"},
+		{Number: 8, Body: cell08, Source: "README.md:421", Want: `1. A consumer reads [DTW-ATL]
    broker 1  leader, ISR [1 2 3]  HW 1  0:DTW-ATL  1:ORD-LGA
    broker 2  follower             HW 1  0:DTW-ATL
    broker 3  follower             HW 1  0:DTW-ATL  1:ORD-LGA
@@ -65,20 +65,20 @@ but the new leader, broker 2, does not have it.
    broker 1  down               HW 1  0:DTW-ATL  1:ORD-LGA
    broker 2  leader, ISR [2 3]  HW 1  0:DTW-ATL
    broker 3  follower           HW 1  0:DTW-ATL  1:ORD-LGA`},
-		{Number: 10, Body: cell10, Source: "README.md:523", Want: `delay   0 ms: the write takes   2 ms, ISR [1 2 3]
+		{Number: 10, Body: cell10, Source: "README.md:535", Want: `delay   0 ms: the write takes   2 ms, ISR [1 2 3]
 delay 100 ms: the write takes 202 ms, ISR [1 2 3]
 delay 150 ms: the write takes 252 ms, ISR [1 2]
 delay 150 ms: the write takes   2 ms, ISR [1 2]
 after the network recovers: ISR [1 2 3]`},
-		{Number: 11, Body: cell11, Source: "README.md:581", Want: `min.insync.replicas=1: log [BOS-DCA], error: <nil>
+		{Number: 11, Body: cell11, Source: "README.md:597", Want: `min.insync.replicas=1: log [BOS-DCA], error: <nil>
 min.insync.replicas=2: log [], error: replica: not enough in-sync replicas: have 1 (ISR [1]), need 2; nothing was stored`},
-		{Number: 12, Body: cell12, Source: "README.md:637", Want: `Playground: sandbox
+		{Number: 12, Body: cell12, Source: "README.md:657", Want: `Playground: sandbox
 broker 1, leader:  a (epoch 0)
 broker 2, follower:  a (epoch 0)
 broker 3, follower:  a (epoch 0)`},
-		{Number: 13, Changes: 5, Fails: false, Body: cellBodyChange1, Source: "README.md:316", Want: `LOST: a consumer has read ORD-LGA at offset 1,
+		{Number: 13, Changes: 5, Fails: false, Body: cellBodyChange1, Source: "README.md:324", Want: `LOST: a consumer has read ORD-LGA at offset 1,
 …highWatermark([2 1 2]) returned 2`},
-		{Number: 14, Changes: 6, Fails: false, Body: cellBodyChange2, Source: "README.md:348", Want: `KEPT: no committed record was lost. In the end a consumer reads [DTW-ATL ORD-LGA].
+		{Number: 14, Changes: 6, Fails: false, Body: cellBodyChange2, Source: "README.md:356", Want: `KEPT: no committed record was lost. In the end a consumer reads [DTW-ATL ORD-LGA].
 1. Every live replica stores DTW-ATL, and it is acknowledged
    highWatermark([1 1 1]) returned 1
 2. Broker 1 stores ORD-LGA
@@ -97,8 +97,8 @@ broker 3, follower:  a (epoch 0)`},
    broker 1  follower             HW 2  0:DTW-ATL  1:ORD-LGA
    broker 2  leader, ISR [1 2 3]  HW 2  0:DTW-ATL  1:ORD-LGA
    broker 3  follower             HW 2  0:DTW-ATL  1:ORD-LGA`},
-		{Number: 15, Changes: 7, Fails: false, Body: cellBodyChange3, Source: "README.md:391", Want: "KEPT: none of 40 random schedules lost a committed record. That is evidence, not proof."},
-		{Number: 16, Changes: 4, Fails: false, Body: cellBodyChange4, Source: "README.md:230", Want: "PASSED"},
+		{Number: 15, Changes: 7, Fails: false, Body: cellBodyChange3, Source: "README.md:399", Want: "KEPT: none of 40 random schedules lost a committed record. That is evidence, not proof."},
+		{Number: 16, Changes: 4, Fails: false, Body: cellBodyChange4, Source: "README.md:238", Want: "PASSED"},
 	})
 }
 
@@ -135,13 +135,13 @@ func cell01() {
 //line README.md:39
 func TestWhyAPartitionNeedsALeader(t *testing.T) { cell.Run(t, 1) }
 
-//line README.md:82
+//line README.md:86
 type Record struct{ Value string }
 
-//line README.md:84
+//line README.md:88
 type FetchRequest struct{ From, Offset int }
 
-//line README.md:86
+//line README.md:90
 type FetchResponse struct {
 	Records []Record
 	HW      int
@@ -149,10 +149,10 @@ type FetchResponse struct {
 
 // A Rule computes the high watermark from the log end offsets of the ISR. The leader's comes first.
 //
-//line README.md:91
+//line README.md:95
 type Rule func(ends []int) int
 
-//line README.md:94
+//line README.md:98
 type Replica struct {
 	ID   int
 	Log  []Record
@@ -163,26 +163,26 @@ type Replica struct {
 	rule Rule
 }
 
-//line README.md:106
+//line README.md:110
 func (r *Replica) Lead(isr []int) {
 	r.ISR, r.ends = isr, map[int]int{}
 	r.advanceHW()
 }
 
-//line README.md:111
+//line README.md:115
 func (r *Replica) Append(value string) {
 	r.Log = append(r.Log, Record{value})
 	r.advanceHW()
 }
 
-//line README.md:116
+//line README.md:120
 func (r *Replica) HandleFetch(req FetchRequest) FetchResponse {
 	r.ends[req.From] = req.Offset // whoever asks for offset n has everything below n
 	r.advanceHW()
 	return FetchResponse{slices.Clone(r.Log[min(req.Offset, len(r.Log)):]), r.HW}
 }
 
-//line README.md:122
+//line README.md:126
 func (r *Replica) advanceHW() {
 	ends := []int{len(r.Log)}
 	for _, id := range r.ISR {
@@ -195,7 +195,7 @@ func (r *Replica) advanceHW() {
 
 // Read returns what a consumer sees.
 //
-//line README.md:132
+//line README.md:136
 func (r *Replica) Read() (values []string) {
 	for _, record := range r.Log[:r.HW] {
 		values = append(values, record.Value)
@@ -203,23 +203,23 @@ func (r *Replica) Read() (values []string) {
 	return values
 }
 
-//line README.md:142
+//line README.md:146
 func (r *Replica) FetchFrom(leader *Replica) {
 	r.Apply(leader.HandleFetch(FetchRequest{From: r.ID, Offset: len(r.Log)}))
 }
 
-//line README.md:146
+//line README.md:150
 func (r *Replica) Apply(resp FetchResponse) {
 	r.Log = append(r.Log, resp.Records...)
 	r.HW = min(resp.HW, len(r.Log))
 }
 
-//line README.md:165
+//line README.md:169
 func leaderHasIt(ends []int) int { return ends[0] }
 
 // replicate has each follower fetch three times: to get the new records, to report that, and to learn the HW.
 //
-//line README.md:167
+//line README.md:171
 func replicate(leader *Replica, followers ...*Replica) {
 	for range 3 {
 		for _, follower := range followers {
@@ -230,7 +230,7 @@ func replicate(leader *Replica, followers ...*Replica) {
 
 // leaderDies returns what a consumer reads from the old leader, and then from the new one.
 //
-//line README.md:176
+//line README.md:180
 func leaderDies(rule Rule) (before, after []string, story storyboard.Story) {
 	b1, b2, b3 := &Replica{ID: 1, rule: rule}, &Replica{ID: 2, rule: rule}, &Replica{ID: 3, rule: rule}
 	b1.Lead([]int{1, 2, 3})
@@ -249,64 +249,64 @@ func leaderDies(rule Rule) (before, after []string, story storyboard.Story) {
 }
 
 func cell03() {
-//line README.md:195
+//line README.md:199
 	_, _, story := leaderDies(leaderHasIt)
 	story.Show()
 }
 
-//line README.md:195
+//line README.md:199
 func TestTrustTheLeadersDisk(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:235
+//line README.md:243
 func highWatermark(ends []int) int {
 	panic(lab.YourTurn("write highWatermark"))
 }
 
 func cell04() {
-//line README.md:240
+//line README.md:248
 	lab.Grade(func() error { return grade.HighWatermark(highWatermark) })
 }
 
-//line README.md:240
+//line README.md:248
 func TestExerciseWhatIsSafeToCommit(t *testing.T) { cell.Run(t, 4) }
 
 func cell05() {
-//line README.md:282
+//line README.md:290
 	trial.HighWatermark(leaderHasIt).Replay().Show()
 }
 
-//line README.md:282
+//line README.md:290
 func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 5) }
 
 func cell06() {
-//line README.md:341
+//line README.md:349
 	trial.HighWatermark(highWatermark).Replay().Show()
 }
 
-//line README.md:341
+//line README.md:349
 func TestYourCodeInTheEngine2(t *testing.T) { cell.Run(t, 6) }
 
 func cell07() {
-//line README.md:384
+//line README.md:392
 	trial.HighWatermark(highWatermark).Search(40).Show()
 }
 
-//line README.md:384
+//line README.md:392
 func TestYourCodeInTheEngine3(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:410
+//line README.md:418
 func wholeISRHasIt(ends []int) int { return slices.Min(ends) }
 
 func cell08() {
-//line README.md:413
+//line README.md:421
 	_, _, story := leaderDies(wholeISRHasIt)
 	story.Show()
 }
 
-//line README.md:413
+//line README.md:421
 func TestFixIt(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:466
+//line README.md:478
 func TestL09_ALeaderGivesOneOrder(t *testing.T) {
 	logs := twoWrites(1, 1)
 	require.Equal(t, logs[1], logs[2])
@@ -314,7 +314,7 @@ func TestL09_ALeaderGivesOneOrder(t *testing.T) {
 	require.NotEqual(t, logs[1][0], logs[2][0], "control: without a leader")
 }
 
-//line README.md:473
+//line README.md:485
 func TestL09_CommittedRecordsSurviveTheLeader(t *testing.T) {
 	before, after, _ := leaderDies(wholeISRHasIt)
 	require.Equal(t, []string{"DTW-ATL"}, before)
@@ -332,12 +332,12 @@ func TestL09_CommittedRecordsSurviveTheLeader(t *testing.T) {
 		"control: real brokers lose it too")
 }
 
-//line README.md:512
+//line README.md:524
 var flights = stage.Partition{Topic: "flights", ID: 0}
 
 // open starts a cluster, of three brokers by default. The partition is on brokers 1, 2 and 3, and broker 1 leads.
 //
-//line README.md:514
+//line README.md:526
 func open(options stage.Options) *stage.Stage {
 	const partitions, replicationFactor = 1, 3
 	s := stage.Open(options)
@@ -346,7 +346,7 @@ func open(options stage.Options) *stage.Stage {
 }
 
 func cell10() {
-//line README.md:523
+//line README.md:535
 	s := open(stage.Options{LagTimeout: 250 * time.Millisecond})
 	for _, delay := range []time.Duration{0, 100, 150, 150} {
 		s.Slow(3, delay*time.Millisecond)
@@ -359,10 +359,10 @@ func cell10() {
 	fmt.Println("after the network recovers: ISR", s.ISR(flights))
 }
 
-//line README.md:523
+//line README.md:535
 func TestASlowFollower(t *testing.T) { cell.Run(t, 10) }
 
-//line README.md:570
+//line README.md:586
 func writeAlone(minInSync int) ([]string, error) {
 	// The controller stores its decisions on a majority of the brokers, so we add two that stay up.
 	s := open(stage.Options{Brokers: 5, MinInSync: minInSync})
@@ -374,56 +374,56 @@ func writeAlone(minInSync int) ([]string, error) {
 }
 
 func cell11() {
-//line README.md:581
+//line README.md:597
 	for _, minInSync := range []int{1, 2} {
 		log, err := writeAlone(minInSync)
 		fmt.Printf("min.insync.replicas=%d: log %v, error: %v\n", minInSync, log, err)
 	}
 }
 
-//line README.md:581
+//line README.md:597
 func TestHowSmallMayTheISRGet(t *testing.T) { cell.Run(t, 11) }
 
 func cell12() {
-//line README.md:637
+//line README.md:657
 	film.Playground("sandbox")
 }
 
-//line README.md:637
+//line README.md:657
 func TestTryItYourself(t *testing.T) { cell.Run(t, 12) }
 
-//line README.md:267
+//line README.md:275
 func highWatermarkAnswer(ends []int) int { return slices.Min(ends) }
 
-//line README.md:281
+//line README.md:289
 func cellBodyChange1() {
 	majority := func(ends []int) int { return slices.Sorted(slices.Values(ends))[(len(ends)-1)/2] }
 	trial.HighWatermark(majority).Replay().Show()
 }
 
-//line README.md:316
+//line README.md:324
 func TestChange1(t *testing.T) { cell.Run(t, 13) }
 
-//line README.md:340
+//line README.md:348
 func cellBodyChange2() {
 	trial.HighWatermark(highWatermarkAnswer).Replay().Show()
 }
 
-//line README.md:348
+//line README.md:356
 func TestChange2(t *testing.T) { cell.Run(t, 14) }
 
-//line README.md:383
+//line README.md:391
 func cellBodyChange3() {
 	trial.HighWatermark(highWatermarkAnswer).Search(40).Show()
 }
 
-//line README.md:391
+//line README.md:399
 func TestChange3(t *testing.T) { cell.Run(t, 15) }
 
-//line README.md:230
+//line README.md:238
 func cellBodyChange4() {
 	lab.Grade(func() error { return grade.HighWatermark(highWatermarkAnswer) })
 }
 
-//line README.md:230
+//line README.md:238
 func TestChange4(t *testing.T) { cell.Run(t, 16) }

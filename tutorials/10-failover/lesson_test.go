@@ -25,7 +25,7 @@ func TestMain(m *testing.M) {
    broker 1  down                        HW 1  0:DTW-ATL(e0)
    broker 2  leader, ISR [2 3], epoch 1  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 3  follower, epoch 1           HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)`},
-		{Number: 2, Body: cell02, Source: "README.md:122", Want: `1. Broker 2 has committed [DTW-ATL LAX-SJC]
+		{Number: 2, Body: cell02, Source: "README.md:126", Want: `1. Broker 2 has committed [DTW-ATL LAX-SJC]
    broker 1  down                        HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)  2:JFK-MIA(e0)
    broker 2  leader, ISR [2 3], epoch 1  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 3  follower, epoch 1           HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
@@ -33,8 +33,8 @@ func TestMain(m *testing.M) {
    broker 1  leader, ISR [1 3], epoch 2  HW 3  0:DTW-ATL(e0)  1:BOS-DCA(e0)  2:JFK-MIA(e0)
    broker 2  down                        HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 3  follower, epoch 2           HW 3  0:DTW-ATL(e0)  1:LAX-SJC(e1)  2:JFK-MIA(e0)`},
-		{Number: 3, Body: cell03, Source: "README.md:175", Want: "NOT STARTED: write chooseLeader"},
-		{Number: 4, Body: cell04, Source: "README.md:230", Want: `LOST: a consumer has read LAX-SJC at offset 1,
+		{Number: 3, Body: cell03, Source: "README.md:183", Want: "NOT STARTED: write chooseLeader"},
+		{Number: 4, Body: cell04, Source: "README.md:238", Want: `LOST: a consumer has read LAX-SJC at offset 1,
 but the new leader, broker 1, has BOS-DCA there.
 1. Every live replica stores DTW-ATL, and it is acknowledged
 2. Broker 1 stores BOS-DCA
@@ -58,9 +58,9 @@ but the new leader, broker 1, has BOS-DCA there.
    broker 1  leader, ISR [1], epoch 2  HW 3  0:DTW-ATL(e0)  1:BOS-DCA(e0)  2:JFK-MIA(e0)
    broker 2  down                      HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 3  follower, epoch 2         HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)`},
-		{Number: 5, Body: cell05, Source: "README.md:274", Want: "NOT STARTED: write chooseLeader, then run this cell again"},
-		{Number: 6, Body: cell06, Source: "README.md:320", Want: "NOT STARTED: write chooseLeader, then run this cell again"},
-		{Number: 7, Body: cell07, Source: "README.md:356", Want: `1. Broker 2 has committed [DTW-ATL LAX-SJC]
+		{Number: 5, Body: cell05, Source: "README.md:282", Want: "NOT STARTED: write chooseLeader, then run this cell again"},
+		{Number: 6, Body: cell06, Source: "README.md:328", Want: "NOT STARTED: write chooseLeader, then run this cell again"},
+		{Number: 7, Body: cell07, Source: "README.md:364", Want: `1. Broker 2 has committed [DTW-ATL LAX-SJC]
    broker 1  down                        HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)  2:JFK-MIA(e0)
    broker 2  leader, ISR [2 3], epoch 1  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 3  follower, epoch 1           HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
@@ -68,7 +68,7 @@ but the new leader, broker 1, has BOS-DCA there.
    broker 1  follower, epoch 2         HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)  2:JFK-MIA(e0)
    broker 2  down                      HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 3  leader, ISR [3], epoch 2  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)`},
-		{Number: 8, Body: cell08, Source: "README.md:414", Want: `1. The response from epoch 0 has reached broker 3
+		{Number: 8, Body: cell08, Source: "README.md:422", Want: `1. The response from epoch 0 has reached broker 3
    broker 1  down                        HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)
    broker 2  leader, ISR [2 3], epoch 1  HW 1  0:DTW-ATL(e0)
    broker 3  follower, epoch 1           HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)
@@ -78,16 +78,16 @@ but the new leader, broker 1, has BOS-DCA there.
 3. Now a consumer reads [DTW-ATL BOS-DCA]
    broker 2  down                      HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 3  leader, ISR [3], epoch 2  HW 2  0:DTW-ATL(e0)  1:BOS-DCA(e0)`},
-		{Number: 9, Body: cell09, Source: "README.md:450", Want: "a consumer reads [DTW-ATL LAX-SJC]"},
-		{Number: 11, Body: cell11, Source: "README.md:564", Want: `unclean=false  broker 3 is elected: false  in the end a consumer reads [DTW-ATL SEA-SFO]
+		{Number: 9, Body: cell09, Source: "README.md:462", Want: "a consumer reads [DTW-ATL LAX-SJC]"},
+		{Number: 11, Body: cell11, Source: "README.md:576", Want: `unclean=false  broker 3 is elected: false  in the end a consumer reads [DTW-ATL SEA-SFO]
 unclean=true   broker 3 is elected: true   in the end a consumer reads [DTW-ATL]`},
-		{Number: 12, Body: cell12, Source: "README.md:632", Want: `Playground: unclean-election
+		{Number: 12, Body: cell12, Source: "README.md:648", Want: `Playground: unclean-election
 broker 1, follower:  a (epoch 0)  c (epoch 3)  b truncated
 broker 2, follower:  a (epoch 0)  c (epoch 3)  b truncated
 broker 3, leader:  a (epoch 0)  c (epoch 3)
 Record b was acknowledged with acks=all and is lost: broker 3 never had it, and won an unclean election.`},
-		{Number: 13, Changes: 9, Fails: false, Body: cellBodyChange1, Source: "README.md:471", Want: "a consumer reads [DTW-ATL BOS-DCA]"},
-		{Number: 14, Changes: 5, Fails: false, Body: cellBodyChange2, Source: "README.md:281", Want: `KEPT: no committed record was lost. In the end a consumer reads [DTW-ATL LAX-SJC].
+		{Number: 13, Changes: 9, Fails: false, Body: cellBodyChange1, Source: "README.md:483", Want: "a consumer reads [DTW-ATL BOS-DCA]"},
+		{Number: 14, Changes: 5, Fails: false, Body: cellBodyChange2, Source: "README.md:289", Want: `KEPT: no committed record was lost. In the end a consumer reads [DTW-ATL LAX-SJC].
 1. Every live replica stores DTW-ATL, and it is acknowledged
 2. Broker 1 stores BOS-DCA
 3. Broker 1 stores JFK-MIA
@@ -111,8 +111,8 @@ Record b was acknowledged with acks=all and is lost: broker 3 never had it, and 
    broker 1  follower, epoch 2             HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 2  follower, epoch 2             HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 3  leader, ISR [1 2 3], epoch 2  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)`},
-		{Number: 15, Changes: 6, Fails: false, Body: cellBodyChange3, Source: "README.md:327", Want: "KEPT: none of 40 random schedules lost a committed record. That is evidence, not proof."},
-		{Number: 16, Changes: 3, Fails: false, Body: cellBodyChange4, Source: "README.md:157", Want: "PASSED"},
+		{Number: 15, Changes: 6, Fails: false, Body: cellBodyChange3, Source: "README.md:335", Want: "KEPT: none of 40 random schedules lost a committed record. That is evidence, not proof."},
+		{Number: 16, Changes: 3, Fails: false, Body: cellBodyChange4, Source: "README.md:165", Want: "PASSED"},
 	})
 }
 
@@ -158,7 +158,7 @@ func cell01() {
 //line README.md:53
 func TestTheReplicaGetsAController(t *testing.T) { cell.Run(t, 1) }
 
-//line README.md:93
+//line README.md:97
 func longestLog(c *model.Controller) (best *model.Replica) {
 	for _, r := range c.Replicas {
 		if !r.Down && (best == nil || len(r.Log) > len(best.Log)) {
@@ -170,7 +170,7 @@ func longestLog(c *model.Controller) (best *model.Replica) {
 
 // twoFailovers returns what a consumer reads at the end.
 //
-//line README.md:102
+//line README.md:106
 func twoFailovers(choose func(*model.Controller) *model.Replica) (read []string, story storyboard.Story) {
 	c, b1, b2, b3 := model.NewCluster(model.Rules{})
 	write(b1, "BOS-DCA")
@@ -190,12 +190,12 @@ func twoFailovers(choose func(*model.Controller) *model.Replica) (read []string,
 }
 
 func cell02() {
-//line README.md:122
+//line README.md:126
 	_, story := twoFailovers(longestLog)
 	story.Show()
 }
 
-//line README.md:122
+//line README.md:126
 func TestElectTheLongestLog(t *testing.T) { cell.Run(t, 2) }
 
 // There is a grade.Candidate for every replica, including the dead leader:
@@ -207,20 +207,20 @@ func TestElectTheLongestLog(t *testing.T) { cell.Run(t, 2) }
 //		LogEndOffset int
 //	}
 //
-//line README.md:162
+//line README.md:170
 func chooseLeader(candidates []grade.Candidate) int {
 	panic(lab.YourTurn("write chooseLeader"))
 }
 
 func cell03() {
-//line README.md:175
+//line README.md:183
 	lab.Grade(func() error { return grade.Election(chooseLeader) })
 }
 
-//line README.md:175
+//line README.md:183
 func TestExerciseChooseTheLeader(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:220
+//line README.md:228
 func firstAlive(candidates []grade.Candidate) int {
 	for _, c := range candidates {
 		if c.Alive {
@@ -231,30 +231,30 @@ func firstAlive(candidates []grade.Candidate) int {
 }
 
 func cell04() {
-//line README.md:230
+//line README.md:238
 	trial.Election(firstAlive).Replay().Show()
 }
 
-//line README.md:230
+//line README.md:238
 func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 4) }
 
 func cell05() {
-//line README.md:274
+//line README.md:282
 	trial.Election(chooseLeader).Replay().Show()
 }
 
-//line README.md:274
+//line README.md:282
 func TestYourCodeInTheEngine2(t *testing.T) { cell.Run(t, 5) }
 
 func cell06() {
-//line README.md:320
+//line README.md:328
 	trial.Election(chooseLeader).Search(40).Show()
 }
 
-//line README.md:320
+//line README.md:328
 func TestYourCodeInTheEngine3(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:346
+//line README.md:354
 func firstInSync(c *model.Controller) *model.Replica {
 	for _, r := range c.Replicas {
 		if !r.Down && slices.Contains(c.ISR, r.ID) {
@@ -265,18 +265,18 @@ func firstInSync(c *model.Controller) *model.Replica {
 }
 
 func cell07() {
-//line README.md:356
+//line README.md:364
 	_, story := twoFailovers(firstInSync)
 	story.Show()
 }
 
-//line README.md:356
+//line README.md:364
 func TestFixTheElection(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:392
+//line README.md:400
 func anyEpoch(own, message int) bool { return true }
 
-//line README.md:394
+//line README.md:402
 func lateResponse(accept func(own, message int) bool) (read []string, story storyboard.Story) {
 	c, b1, b2, b3 := model.NewCluster(model.Rules{Accept: accept})
 	write(b1, "BOS-DCA")
@@ -297,27 +297,27 @@ func lateResponse(accept func(own, message int) bool) (read []string, story stor
 }
 
 func cell08() {
-//line README.md:414
+//line README.md:422
 	_, story := lateResponse(anyEpoch)
 	story.Show()
 }
 
-//line README.md:414
+//line README.md:422
 func TestAMessageFromADeadLeader(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:447
+//line README.md:459
 func sameEpoch(own, message int) bool { return message == own }
 
 func cell09() {
-//line README.md:450
+//line README.md:462
 	read, _ := lateResponse(sameEpoch)
 	fmt.Println("a consumer reads", read)
 }
 
-//line README.md:450
+//line README.md:462
 func TestAMessageFromADeadLeader2(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:501
+//line README.md:513
 func TestL10_ElectingFromTheISRKeepsCommittedRecords(t *testing.T) {
 	read, _ := twoFailovers(firstInSync)
 	require.Equal(t, []string{"DTW-ATL", "LAX-SJC"}, read)
@@ -328,7 +328,7 @@ func TestL10_ElectingFromTheISRKeepsCommittedRecords(t *testing.T) {
 	require.Equal(t, trial.Kept, engine.Verdict, engine.Detail)
 }
 
-//line README.md:511
+//line README.md:523
 func TestL10_FencingKeepsCommittedRecords(t *testing.T) {
 	read, _ := lateResponse(sameEpoch)
 	require.Equal(t, []string{"DTW-ATL", "LAX-SJC"}, read)
@@ -336,12 +336,12 @@ func TestL10_FencingKeepsCommittedRecords(t *testing.T) {
 	require.NotContains(t, read, "LAX-SJC", "control: without rule 3 it is lost")
 }
 
-//line README.md:534
+//line README.md:546
 var flights = stage.Partition{Topic: "flights", ID: 0}
 
 // open returns a cluster that has committed DTW-ATL. The partition is on brokers 1, 2 and 3, and broker 1 leads.
 //
-//line README.md:536
+//line README.md:548
 func open(options stage.Options) *stage.Stage {
 	const partitions, replicationFactor = 1, 3
 	s := stage.Open(options)
@@ -352,7 +352,7 @@ func open(options stage.Options) *stage.Stage {
 
 // loseTheISR returns the leader while only broker 3 is up (0 for none), and what a consumer reads in the end.
 //
-//line README.md:545
+//line README.md:557
 func loseTheISR(unclean bool) (leader stage.BrokerID, read []string) {
 	s := open(stage.Options{
 		Brokers:  5, // two spare brokers keep the controller's majority
@@ -371,7 +371,7 @@ func loseTheISR(unclean bool) (leader stage.BrokerID, read []string) {
 }
 
 func cell11() {
-//line README.md:564
+//line README.md:576
 	for _, unclean := range []bool{false, true} {
 		leader, read := loseTheISR(unclean)
 		fmt.Printf("unclean=%-5v  broker 3 is elected: %-5v  in the end a consumer reads %v\n",
@@ -379,18 +379,18 @@ func cell11() {
 	}
 }
 
-//line README.md:564
+//line README.md:576
 func TestWhenTheWholeISRIsDown(t *testing.T) { cell.Run(t, 11) }
 
 func cell12() {
-//line README.md:632
+//line README.md:648
 	film.Playground("unclean-election")
 }
 
-//line README.md:632
+//line README.md:648
 func TestTryItYourself(t *testing.T) { cell.Run(t, 12) }
 
-//line README.md:201
+//line README.md:209
 func chooseLeaderAnswer(candidates []grade.Candidate) int {
 	for _, c := range candidates {
 		if c.Alive && c.InSync {
@@ -400,7 +400,7 @@ func chooseLeaderAnswer(candidates []grade.Candidate) int {
 	return 0
 }
 
-//line README.md:394
+//line README.md:402
 func lateResponseChange1(accept func(own, message int) bool) (read []string, story storyboard.Story) {
 	c, b1, b2, b3 := model.NewCluster(model.Rules{Accept: accept})
 	write(b1, "BOS-DCA")
@@ -420,35 +420,35 @@ func lateResponseChange1(accept func(own, message int) bool) (read []string, sto
 	return b3.Read(), story
 }
 
-//line README.md:449
+//line README.md:461
 func cellBodyChange1() {
 	read, _ := lateResponseChange1(sameEpoch)
 	fmt.Println("a consumer reads", read)
 }
 
-//line README.md:471
+//line README.md:483
 func TestChange1(t *testing.T) { cell.Run(t, 13) }
 
-//line README.md:273
+//line README.md:281
 func cellBodyChange2() {
 	trial.Election(chooseLeaderAnswer).Replay().Show()
 }
 
-//line README.md:281
+//line README.md:289
 func TestChange2(t *testing.T) { cell.Run(t, 14) }
 
-//line README.md:319
+//line README.md:327
 func cellBodyChange3() {
 	trial.Election(chooseLeaderAnswer).Search(40).Show()
 }
 
-//line README.md:327
+//line README.md:335
 func TestChange3(t *testing.T) { cell.Run(t, 15) }
 
-//line README.md:157
+//line README.md:165
 func cellBodyChange4() {
 	lab.Grade(func() error { return grade.Election(chooseLeaderAnswer) })
 }
 
-//line README.md:157
+//line README.md:165
 func TestChange4(t *testing.T) { cell.Run(t, 16) }

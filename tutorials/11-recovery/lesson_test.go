@@ -33,7 +33,7 @@ func TestMain(m *testing.M) {
    broker 1  leader, ISR [1 3], epoch 2  HW 2  0:DTW-ATL(e0)  1:BOS-DCA(e0)
    broker 2  down                        HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 3  follower, epoch 2           HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)`},
-		{Number: 2, Body: cell02, Source: "README.md:112", Want: `1. Broker 1 has committed [DTW-ATL ORD-LGA]
+		{Number: 2, Body: cell02, Source: "README.md:116", Want: `1. Broker 1 has committed [DTW-ATL ORD-LGA]
    broker 1  leader, ISR [1 2 3], epoch 0  HW 2  0:DTW-ATL(e0)  1:ORD-LGA(e0)
    broker 2  follower, epoch 0             HW 1  0:DTW-ATL(e0)  1:ORD-LGA(e0)
    broker 3  follower, epoch 0             HW 1  0:DTW-ATL(e0)  1:ORD-LGA(e0)
@@ -44,12 +44,12 @@ func TestMain(m *testing.M) {
    broker 1  down                        HW 2  0:DTW-ATL(e0)  1:ORD-LGA(e0)
    broker 2  leader, ISR [2 3], epoch 1  HW 1  0:DTW-ATL(e0)
    broker 3  follower, epoch 1           HW 1  0:DTW-ATL(e0)`},
-		{Number: 3, Body: cell03, Source: "README.md:172", Want: `[0 0 0 0] names epoch 0, and hears: epoch 0 ends at 3
+		{Number: 3, Body: cell03, Source: "README.md:180", Want: `[0 0 0 0] names epoch 0, and hears: epoch 0 ends at 3
 [0 0]     names epoch 0, and hears: epoch 0 ends at 3
 [0 1 1]   names epoch 1, and hears: epoch 0 ends at 3`},
-		{Number: 4, Body: cell04, Source: "README.md:225", Want: "NOT STARTED: write truncateTo"},
-		{Number: 5, Body: cell05, Source: "README.md:272", Want: "NOT STARTED: write truncateTo, then run this cell again"},
-		{Number: 6, Body: cell06, Source: "README.md:317", Want: `LOST: a consumer has read BOS-DCA at offset 1,
+		{Number: 4, Body: cell04, Source: "README.md:237", Want: "NOT STARTED: write truncateTo"},
+		{Number: 5, Body: cell05, Source: "README.md:284", Want: "NOT STARTED: write truncateTo, then run this cell again"},
+		{Number: 6, Body: cell06, Source: "README.md:329", Want: `LOST: a consumer has read BOS-DCA at offset 1,
 but the new leader, broker 2, has LAX-SJC there.
 1. Every live replica stores DTW-ATL, and it is acknowledged
 2. Broker 1 stores BOS-DCA
@@ -73,9 +73,9 @@ but the new leader, broker 2, has LAX-SJC there.
    broker 1  down                      HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)
    broker 2  leader, ISR [2], epoch 3  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 3  down                      HW 2  0:DTW-ATL(e0)  1:BOS-DCA(e0)`},
-		{Number: 7, Body: cell07, Source: "README.md:367", Want: "NOT STARTED: write truncateTo, then run this cell again"},
-		{Number: 8, Body: cell08, Source: "README.md:416", Want: "NOT STARTED: write truncateTo, then run this cell again"},
-		{Number: 9, Body: cell09, Source: "README.md:455", Want: `after the follower's restart, a consumer reads [DTW-ATL ORD-LGA]
+		{Number: 7, Body: cell07, Source: "README.md:379", Want: "NOT STARTED: write truncateTo, then run this cell again"},
+		{Number: 8, Body: cell08, Source: "README.md:428", Want: "NOT STARTED: write truncateTo, then run this cell again"},
+		{Number: 9, Body: cell09, Source: "README.md:467", Want: `after the follower's restart, a consumer reads [DTW-ATL ORD-LGA]
 1. Broker 2 has committed [DTW-ATL LAX-SJC]
    broker 1  down                        HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)
    broker 2  leader, ISR [2 3], epoch 1  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
@@ -87,7 +87,7 @@ but the new leader, broker 2, has LAX-SJC there.
    broker 1  leader, ISR [1 3], epoch 2  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 2  down                        HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 3  follower, epoch 2           HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)`},
-		{Number: 11, Body: cell11, Source: "README.md:626", Want: `DTW-ATL is acknowledged at offset 0
+		{Number: 11, Body: cell11, Source: "README.md:642", Want: `DTW-ATL is acknowledged at offset 0
 -- isolate the leader
 BOS-DCA is acknowledged at offset 1
 JFK-MIA is acknowledged at offset 2
@@ -95,14 +95,14 @@ JFK-MIA is acknowledged at offset 2
 LAX-SJC is acknowledged at offset 1
 -- heal the network, and restart the old leader
 a consumer reads [DTW-ATL LAX-SJC]`},
-		{Number: 13, Body: cell13, Source: "README.md:689", Want: `Playground: kip-101
+		{Number: 13, Body: cell13, Source: "README.md:709", Want: `Playground: kip-101
 broker 1, follower:  a (epoch 0)  c (epoch 1)  b truncated
 broker 2, leader:  a (epoch 0)  c (epoch 1)  b truncated
 Record b was acknowledged with acks=all and is lost: broker 2 truncated it and then became leader.`},
-		{Number: 14, Changes: 11, Fails: false, Body: cellBodyChange1, Source: "README.md:649", Want: `-- kill -9 the leader
+		{Number: 14, Changes: 11, Fails: false, Body: cellBodyChange1, Source: "README.md:669", Want: `-- kill -9 the leader
 BOS-DCA is acknowledged at offset 1
 a consumer reads [DTW-ATL BOS-DCA JFK-MIA LAX-SJC]`},
-		{Number: 15, Changes: 5, Fails: false, Body: cellBodyChange2, Source: "README.md:279", Want: `KEPT: no committed record was lost. In the end a consumer reads [DTW-ATL LAX-SJC].
+		{Number: 15, Changes: 5, Fails: false, Body: cellBodyChange2, Source: "README.md:291", Want: `KEPT: no committed record was lost. In the end a consumer reads [DTW-ATL LAX-SJC].
 1. Every live replica stores DTW-ATL, and it is acknowledged
 2. Broker 1 stores BOS-DCA
    broker 1  leader, ISR [1 2 3], epoch 0  HW 1  0:DTW-ATL(e0)  1:BOS-DCA(e0)
@@ -121,7 +121,7 @@ a consumer reads [DTW-ATL BOS-DCA JFK-MIA LAX-SJC]`},
    broker 1  leader, ISR [1 2 3], epoch 2  HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 2  follower, epoch 2             HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)
    broker 3  follower, epoch 2             HW 2  0:DTW-ATL(e0)  1:LAX-SJC(e1)`},
-		{Number: 16, Changes: 7, Fails: false, Body: cellBodyChange3, Source: "README.md:375", Want: `KEPT: no committed record was lost. In the end a consumer reads [DTW-ATL BOS-DCA].
+		{Number: 16, Changes: 7, Fails: false, Body: cellBodyChange3, Source: "README.md:387", Want: `KEPT: no committed record was lost. In the end a consumer reads [DTW-ATL BOS-DCA].
 1. Every live replica stores DTW-ATL, and it is acknowledged
 2. Broker 1 stores BOS-DCA
 3. Broker 3 fetches once
@@ -145,8 +145,8 @@ a consumer reads [DTW-ATL BOS-DCA JFK-MIA LAX-SJC]`},
    broker 1  follower, epoch 3             HW 2  0:DTW-ATL(e0)  1:BOS-DCA(e0)
    broker 2  leader, ISR [1 2 3], epoch 3  HW 2  0:DTW-ATL(e0)  1:BOS-DCA(e0)
    broker 3  follower, epoch 3             HW 2  0:DTW-ATL(e0)  1:BOS-DCA(e0)`},
-		{Number: 17, Changes: 8, Fails: false, Body: cellBodyChange4, Source: "README.md:423", Want: "KEPT: none of 40 random schedules lost a committed record. That is evidence, not proof."},
-		{Number: 18, Changes: 4, Fails: false, Body: cellBodyChange5, Source: "README.md:214", Want: "PASSED"},
+		{Number: 17, Changes: 8, Fails: false, Body: cellBodyChange4, Source: "README.md:435", Want: "KEPT: none of 40 random schedules lost a committed record. That is evidence, not proof."},
+		{Number: 18, Changes: 4, Fails: false, Body: cellBodyChange5, Source: "README.md:226", Want: "PASSED"},
 	})
 }
 
@@ -186,10 +186,10 @@ func cell01() {
 //line README.md:52
 func TestFirstTryTruncateToTheLeadersLength(t *testing.T) { cell.Run(t, 1) }
 
-//line README.md:90
+//line README.md:94
 func byHighWatermark(follower, _ *model.Replica) { follower.Truncate(follower.HW) }
 
-//line README.md:92
+//line README.md:96
 func followerRestarts(recovery Recovery) (read []string, story storyboard.Story) {
 	c, b1, b2, b3 := model.NewCluster(model.Rules{Recover: recovery})
 	b1.Append("ORD-LGA")
@@ -210,15 +210,15 @@ func followerRestarts(recovery Recovery) (read []string, story storyboard.Story)
 }
 
 func cell02() {
-//line README.md:112
+//line README.md:116
 	_, story := followerRestarts(byHighWatermark)
 	story.Show()
 }
 
-//line README.md:112
+//line README.md:116
 func TestSecondTryTruncateToTheHighWatermark(t *testing.T) { cell.Run(t, 2) }
 
-//line README.md:161
+//line README.md:169
 func epochEnd(r *model.Replica, limit int) (epoch, end int) {
 	epoch = -1
 	for offset, record := range r.Log {
@@ -230,7 +230,7 @@ func epochEnd(r *model.Replica, limit int) (epoch, end int) {
 }
 
 func cell03() {
-//line README.md:172
+//line README.md:180
 	leader := &model.Replica{Log: []model.Record{{Epoch: 0}, {Epoch: 0}, {Epoch: 0}, {Epoch: 2}}}
 	for _, follower := range [][]int{{0, 0, 0, 0}, {0, 0}, {0, 1, 1}} {
 		last := follower[len(follower)-1]
@@ -240,61 +240,61 @@ func cell03() {
 	}
 }
 
-//line README.md:172
+//line README.md:180
 func TestThirdTryCompareEpochs(t *testing.T) { cell.Run(t, 3) }
 
 // epochs[i] is the epoch of the follower's record at offset i, for example [0 0 2]. It is never empty.
 //
-//line README.md:219
+//line README.md:231
 func truncateTo(epochs []int, epoch, end int) int {
 	panic(lab.YourTurn("write truncateTo"))
 }
 
 func cell04() {
-//line README.md:225
+//line README.md:237
 	lab.Grade(func() error { return grade.Truncation(truncateTo) })
 }
 
-//line README.md:225
+//line README.md:237
 func TestExerciseTruncateByEpoch(t *testing.T) { cell.Run(t, 4) }
 
 func cell05() {
-//line README.md:272
+//line README.md:284
 	trial.Truncation(truncateTo).Replay().Show()
 }
 
-//line README.md:272
+//line README.md:284
 func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:314
+//line README.md:326
 func leadersEnd(epochs []int, epoch, end int) int { return min(len(epochs), end) }
 
 func cell06() {
-//line README.md:317
+//line README.md:329
 	trial.Truncation(leadersEnd).Replay().Show()
 }
 
-//line README.md:317
+//line README.md:329
 func TestAHarderFailure(t *testing.T) { cell.Run(t, 6) }
 
 func cell07() {
-//line README.md:367
+//line README.md:379
 	failure := trial.Truncation(leadersEnd).Replay()
 	trial.Truncation(truncateTo).Rerun(failure).Show()
 }
 
-//line README.md:367
+//line README.md:379
 func TestAHarderFailure2(t *testing.T) { cell.Run(t, 7) }
 
 func cell08() {
-//line README.md:416
+//line README.md:428
 	trial.Truncation(truncateTo).Search(40).Show()
 }
 
-//line README.md:416
+//line README.md:428
 func TestAHarderFailure3(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:442
+//line README.md:454
 func byEpoch(follower, leader *model.Replica) {
 	for len(follower.Log) > 0 {
 		last := follower.Log[len(follower.Log)-1].Epoch
@@ -308,17 +308,17 @@ func byEpoch(follower, leader *model.Replica) {
 }
 
 func cell09() {
-//line README.md:455
+//line README.md:467
 	read, _ := followerRestarts(byEpoch)
 	fmt.Println("after the follower's restart, a consumer reads", read)
 	_, story := oldLeaderReturns(byEpoch)
 	story.Show()
 }
 
-//line README.md:455
+//line README.md:467
 func TestFixIt(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:504
+//line README.md:520
 func TestL11_EpochsDiscardDivergedRecords(t *testing.T) {
 	read, _ := oldLeaderReturns(byEpoch)
 	require.Equal(t, []string{"DTW-ATL", "LAX-SJC"}, read)
@@ -327,7 +327,7 @@ func TestL11_EpochsDiscardDivergedRecords(t *testing.T) {
 	require.Equal(t, []string{"DTW-ATL", "BOS-DCA"}, read, "control: without epochs too little is truncated")
 }
 
-//line README.md:512
+//line README.md:528
 func TestL11_EpochsKeepCommittedRecords(t *testing.T) {
 	read, _ := followerRestarts(byEpoch)
 	require.Equal(t, []string{"DTW-ATL", "ORD-LGA"}, read)
@@ -342,14 +342,14 @@ func TestL11_EpochsKeepCommittedRecords(t *testing.T) {
 		"control: real brokers can truncate too much")
 }
 
-//line README.md:585
+//line README.md:601
 type Outcome struct {
 	Consumed      []string
 	Before, After []byte // the old leader's segment
 	NewLeader     []byte // the new leader's segment
 }
 
-//line README.md:591
+//line README.md:607
 func finale(acks kgo.Acks) (o Outcome) {
 	lab.Check(trio.Run("11-finale", "flights", func(ctx context.Context, c *trio.Cluster) error {
 		send := c.Sender(ctx, acks)
@@ -385,14 +385,14 @@ func finale(acks kgo.Acks) (o Outcome) {
 }
 
 func cell11() {
-//line README.md:626
+//line README.md:642
 	finale(kgo.LeaderAck())
 }
 
-//line README.md:626
+//line README.md:642
 func TestFinaleThreeProcessesAndAKafkaClient(t *testing.T) { cell.Run(t, 11) }
 
-//line README.md:673
+//line README.md:693
 func TestL11_AKilledLeaderEndsWithTheNewLeadersBytes(t *testing.T) {
 	o := finale(kgo.LeaderAck())
 	require.Contains(t, string(o.Before), "BOS-DCA", "control: without recovery the record stays on disk")
@@ -401,14 +401,14 @@ func TestL11_AKilledLeaderEndsWithTheNewLeadersBytes(t *testing.T) {
 }
 
 func cell13() {
-//line README.md:689
+//line README.md:709
 	film.Playground("kip-101")
 }
 
-//line README.md:689
+//line README.md:709
 func TestTryItYourself(t *testing.T) { cell.Run(t, 13) }
 
-//line README.md:251
+//line README.md:263
 func truncateToAnswer(epochs []int, epoch, end int) int {
 	own := 0
 	for own < len(epochs) && epochs[own] <= epoch {
@@ -417,43 +417,43 @@ func truncateToAnswer(epochs []int, epoch, end int) int {
 	return min(own, end)
 }
 
-//line README.md:625
+//line README.md:641
 func cellBodyChange1() {
 	finale(kgo.AllISRAcks())
 }
 
-//line README.md:649
+//line README.md:669
 func TestChange1(t *testing.T) { cell.Run(t, 14) }
 
-//line README.md:271
+//line README.md:283
 func cellBodyChange2() {
 	trial.Truncation(truncateToAnswer).Replay().Show()
 }
 
-//line README.md:279
+//line README.md:291
 func TestChange2(t *testing.T) { cell.Run(t, 15) }
 
-//line README.md:366
+//line README.md:378
 func cellBodyChange3() {
 	failure := trial.Truncation(leadersEnd).Replay()
 	trial.Truncation(truncateToAnswer).Rerun(failure).Show()
 }
 
-//line README.md:375
+//line README.md:387
 func TestChange3(t *testing.T) { cell.Run(t, 16) }
 
-//line README.md:415
+//line README.md:427
 func cellBodyChange4() {
 	trial.Truncation(truncateToAnswer).Search(40).Show()
 }
 
-//line README.md:423
+//line README.md:435
 func TestChange4(t *testing.T) { cell.Run(t, 17) }
 
-//line README.md:214
+//line README.md:226
 func cellBodyChange5() {
 	lab.Grade(func() error { return grade.Truncation(truncateToAnswer) })
 }
 
-//line README.md:214
+//line README.md:226
 func TestChange5(t *testing.T) { cell.Run(t, 18) }

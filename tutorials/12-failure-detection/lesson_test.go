@@ -29,28 +29,28 @@ round 2: redirected to broker 1
 round 3: acknowledged at offset 1
 broker 2 believes that 2 leads, and has [DTW-ATL LAX-SJC]
 broker 3 believes that 2 leads, and has [DTW-ATL LAX-SJC]`},
-		{Number: 3, Body: cell03, Source: "README.md:147", Want: "NOT STARTED: write place"},
-		{Number: 5, Body: cell05, Source: "README.md:257", Want: `the old leader responds: {…"code":"not_leader"…"leader":…"address":…}
+		{Number: 3, Body: cell03, Source: "README.md:151", Want: "NOT STARTED: write place"},
+		{Number: 5, Body: cell05, Source: "README.md:261", Want: `the old leader responds: {…"code":"not_leader"…"leader":…"address":…}
 Python reads [b'DTW-ATL', b'LAX-SJC']`},
-		{Number: 6, Body: cell06, Source: "README.md:315", Want: `BOS-DCA: acknowledged at offset 1
+		{Number: 6, Body: cell06, Source: "README.md:323", Want: `BOS-DCA: acknowledged at offset 1
 LAX-SJC: acknowledged at offset 1
 broker 1 believes that 1 leads, and has [DTW-ATL BOS-DCA]
 broker 2 believes that 2 leads, and has [DTW-ATL LAX-SJC]
 broker 3 believes that 2 leads, and has [DTW-ATL LAX-SJC]`},
-		{Number: 7, Body: cell07, Source: "README.md:345", Want: `broker 1 believes that 1 leads, and has [DTW-ATL]
+		{Number: 7, Body: cell07, Source: "README.md:357", Want: `broker 1 believes that 1 leads, and has [DTW-ATL]
 broker 2 believes that 2 leads, and has [DTW-ATL]
 broker 3 believes that 3 leads, and has [DTW-ATL]`},
-		{Number: 8, Body: cell08, Source: "README.md:373", Want: `BOS-DCA: not enough copies
+		{Number: 8, Body: cell08, Source: "README.md:389", Want: `BOS-DCA: not enough copies
 LAX-SJC: acknowledged at offset 1
 broker 1 believes that 1 leads, and has [DTW-ATL BOS-DCA]
 broker 2 believes that 2 leads, and has [DTW-ATL LAX-SJC]
 broker 3 believes that 2 leads, and has [DTW-ATL LAX-SJC]`},
-		{Number: 10, Body: cell10, Source: "README.md:476", Want: `broker 1 believes that 1 leads, and has [DTW-ATL BOS-DCA]
+		{Number: 10, Body: cell10, Source: "README.md:496", Want: `broker 1 believes that 1 leads, and has [DTW-ATL BOS-DCA]
 broker 2 believes that 1 leads, and has [DTW-ATL LAX-SJC]
 broker 3 believes that 1 leads, and has [DTW-ATL LAX-SJC]`},
-		{Number: 11, Changes: 8, Fails: false, Body: cellBodyChange1, Source: "README.md:395", Want: `BOS-DCA: acknowledged at offset 1
+		{Number: 11, Changes: 8, Fails: false, Body: cellBodyChange1, Source: "README.md:415", Want: `BOS-DCA: acknowledged at offset 1
 LAX-SJC: acknowledged at offset 1`},
-		{Number: 12, Changes: 3, Fails: false, Body: cellBodyChange2, Source: "README.md:137", Want: "PASSED"},
+		{Number: 12, Changes: 3, Fails: false, Body: cellBodyChange2, Source: "README.md:141", Want: "PASSED"},
 	})
 }
 
@@ -155,25 +155,25 @@ func cell02() {
 //line README.md:103
 func TestTheLeaderDies(t *testing.T) { cell.Run(t, 2) }
 
-//line README.md:142
+//line README.md:146
 func place(topic string, partition, replicas int, brokers []int) []int {
 	panic(lab.YourTurn("write place"))
 }
 
 func cell03() {
-//line README.md:147
+//line README.md:151
 	lab.Grade(func() error { return grade.ReplicaPlacement(place) })
 }
 
-//line README.md:147
+//line README.md:151
 func TestExercisePlaceReplicasWithoutAController(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:205
+//line README.md:209
 var ctx = context.Background()
 
 // withProcesses calls f with three brokers that have stored DTW-ATL, and then kills them.
 //
-//line README.md:207
+//line README.md:211
 func withProcesses(f func(c *client.Client, addresses []string, leader int)) {
 	lab.Check(os.Setenv("LOGBOOK_CONTROLLER", "first-alive")) // the brokers inherit these settings
 	lab.Check(os.Setenv("LOGBOOK_HEALTH_EVERY", "750ms"))
@@ -192,7 +192,7 @@ func withProcesses(f func(c *client.Client, addresses []string, leader int)) {
 
 // replicated waits until three in-sync replicas have n records.
 //
-//line README.md:224
+//line README.md:228
 func replicated(c *client.Client, n int64) wire.StatusReply {
 	behind := func(r wire.ReplicaStatus) bool { return !r.InSync || r.LogEndOffset < n }
 	for start := time.Now(); time.Since(start) < time.Minute; time.Sleep(20 * time.Millisecond) {
@@ -204,7 +204,7 @@ func replicated(c *client.Client, n int64) wire.StatusReply {
 	panic("the replicas did not catch up within a minute")
 }
 
-//line README.md:242
+//line README.md:246
 func killAndRestart(c *client.Client, leader int) {
 	process := lab.OneOf("12-processes", leader)
 	lab.KillBroker(process)
@@ -214,14 +214,14 @@ func killAndRestart(c *client.Client, leader int) {
 	replicated(c, 2)
 }
 
-//line README.md:251
+//line README.md:255
 func fetchJSON(address string) string {
 	const request = `{"type":"fetch","payload":{"topic":"flights","partition":0,"offset":0}}`
 	return rawkafka.SendFrame(address, len(request), request)
 }
 
 func cell05() {
-//line README.md:257
+//line README.md:261
 	withProcesses(func(c *client.Client, addresses []string, leader int) {
 		killAndRestart(c, leader)
 		fmt.Println("the old leader responds:", fetchJSON(addresses[leader-1]))
@@ -234,10 +234,10 @@ with Consumer(%q, "flights") as consumer:
 	})
 }
 
-//line README.md:257
+//line README.md:261
 func TestKillARealLeader(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:300
+//line README.md:308
 func split(n, minCopies int) (brokers []*Broker, toOld, toNew string) {
 	brokers = newCluster(n)
 	for _, b := range brokers[:n/2] {
@@ -253,17 +253,17 @@ func split(n, minCopies int) (brokers []*Broker, toOld, toNew string) {
 }
 
 func cell06() {
-//line README.md:315
+//line README.md:323
 	brokers, toOld, toNew := split(3, 1)
 	fmt.Printf("BOS-DCA: %s\nLAX-SJC: %s\n", toOld, toNew)
 	show(brokers)
 }
 
-//line README.md:315
+//line README.md:323
 func TestTheLeaderOnlySeemsDead(t *testing.T) { cell.Run(t, 6) }
 
 func cell07() {
-//line README.md:345
+//line README.md:357
 	brokers := newCluster(3)
 	for _, b := range brokers {
 		b.Missed = map[int]int{1: maxMissed, 2: maxMissed, 3: maxMissed}
@@ -271,25 +271,25 @@ func cell07() {
 	show(brokers)
 }
 
-//line README.md:345
+//line README.md:357
 func TestTheLeaderOnlySeemsDead2(t *testing.T) { cell.Run(t, 7) }
 
 func cell08() {
-//line README.md:373
+//line README.md:389
 	brokers, toOld, toNew := split(3, 2)
 	fmt.Printf("BOS-DCA: %s\nLAX-SJC: %s\n", toOld, toNew)
 	show(brokers)
 }
 
-//line README.md:373
+//line README.md:389
 func TestFixItRequireAMajority(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:425
+//line README.md:445
 var flights = stage.Partition{Topic: "flights", ID: 0}
 
 // splitEngine isolates the leader, writes to it and to its successor, and heals the network.
 //
-//line README.md:427
+//line README.md:447
 func splitEngine(mode string, acks replica.Acks) (toOld, toNew *stage.Write, read []string) {
 	const partitions, replicationFactor = 1, 3
 	s := stage.Open(stage.Options{Controller: mode, MinInSync: 2})
@@ -309,7 +309,7 @@ func splitEngine(mode string, acks replica.Acks) (toOld, toNew *stage.Write, rea
 	return toOld, toNew, s.Read(flights)
 }
 
-//line README.md:449
+//line README.md:469
 func TestL12_OnlyOneSideHasAMajority(t *testing.T) {
 	_, toOld, toNew := split(3, 2)
 	require.Equal(t, "not enough copies", toOld)
@@ -319,7 +319,7 @@ func TestL12_OnlyOneSideHasAMajority(t *testing.T) {
 	require.Equal(t, toNew, toOld, "control: without a majority both acknowledge offset 1")
 }
 
-//line README.md:458
+//line README.md:478
 func TestL12_TheMinorityCannotAcknowledgeAcksAll(t *testing.T) {
 	toOld, toNew, read := splitEngine("first-alive", stage.AcksAll)
 	require.Error(t, toOld.Err)
@@ -332,17 +332,17 @@ func TestL12_TheMinorityCannotAcknowledgeAcksAll(t *testing.T) {
 }
 
 func cell10() {
-//line README.md:476
+//line README.md:496
 	brokers, _, _ := split(3, 2)
 	brokers[0].Side = 0
 	checkHealth(brokers)
 	show(brokers)
 }
 
-//line README.md:476
+//line README.md:496
 func TestWhatTheControllerWasFor(t *testing.T) { cell.Run(t, 10) }
 
-//line README.md:174
+//line README.md:178
 func placeAnswer(topic string, partition, replicas int, brokers []int) []int {
 	h := fnv.New32a()
 	h.Write([]byte(topic))
@@ -354,20 +354,20 @@ func placeAnswer(topic string, partition, replicas int, brokers []int) []int {
 	return ids
 }
 
-//line README.md:372
+//line README.md:388
 func cellBodyChange1() {
 	brokers, toOld, toNew := split(4, 2)
 	fmt.Printf("BOS-DCA: %s\nLAX-SJC: %s\n", toOld, toNew)
 	show(brokers)
 }
 
-//line README.md:395
+//line README.md:415
 func TestChange1(t *testing.T) { cell.Run(t, 11) }
 
-//line README.md:137
+//line README.md:141
 func cellBodyChange2() {
 	lab.Grade(func() error { return grade.ReplicaPlacement(placeAnswer) })
 }
 
-//line README.md:137
+//line README.md:141
 func TestChange2(t *testing.T) { cell.Run(t, 12) }

@@ -14,6 +14,7 @@ import (
 	"logbook/engine/lab"
 	"logbook/engine/lab/stage"
 	"logbook/engine/replica"
+	"logbook/tutorials/grade"
 	"logbook/tutorials/plug"
 	"logbook/tutorials/weave/cell"
 )
@@ -23,31 +24,31 @@ func TestMain(m *testing.M) {
 		{Number: 3, Body: cell03, Source: "README.md:130", Want: `voter 3 has [flights(t1)]
 voter 2 has [flights(t1) alerts(t1)]
 LOST: voter 3 wins term 2 without alerts`},
-		{Number: 4, Body: cell04, Source: "README.md:168", Want: `voter 1 has [flights(t1) gates(t1) crews(t1)]
+		{Number: 4, Body: cell04, Source: "README.md:172", Want: `voter 1 has [flights(t1) gates(t1) crews(t1)]
 voter 3 has [flights(t1) alerts(t2)]
 LOST: voter 1 wins term 3 without alerts`},
-		{Number: 5, Body: cell05, Source: "README.md:198", Want: `voter 1 has [flights(t1) gates(t1) crews(t1)]
+		{Number: 5, Body: cell05, Source: "README.md:206", Want: `voter 1 has [flights(t1) gates(t1) crews(t1)]
 voter 3 has [flights(t1) alerts(t2)]
 voter 1 is refused in term 3
 voter 3 is refused in term 4
 voter 1 is refused in term 5
 voter 3 is refused in term 6
 STUCK: nobody is elected`},
-		{Number: 6, Body: cell06, Source: "README.md:263", Want: "NOT STARTED: write grant"},
-		{Number: 7, Body: cell07, Source: "README.md:304", Want: "NOT STARTED: write grant, then run this cell again"},
-		{Number: 9, Body: cell09, Source: "README.md:395", Want: `broker 1  dies (down)
+		{Number: 6, Body: cell06, Source: "README.md:278", Want: "NOT STARTED: write grant"},
+		{Number: 7, Body: cell07, Source: "README.md:319", Want: "NOT STARTED: write grant, then run this cell again"},
+		{Number: 9, Body: cell09, Source: "README.md:410", Want: `broker 1  dies (down)
 broker 2 → broker 3: pre-vote for term 2?
 broker 3 → broker 2: pre-vote granted
 broker 2 → broker 3: vote in term 2? last entry 9, term 1
 broker 3 → broker 2: vote granted, term 2
 broker 2  is elected, in term 2 ✓
 broker 2 → broker 3: append entry 10`},
-		{Number: 10, Body: cell10, Source: "README.md:457", Want: `elected in term 2, with fsync:    [3]
+		{Number: 10, Body: cell10, Source: "README.md:476", Want: `elected in term 2, with fsync:    [3]
 elected in term 2, without fsync: [3 1]`},
-		{Number: 11, Body: cell11, Source: "README.md:500", Want: `stops after 350 ms, replaced after 600 ms
+		{Number: 11, Body: cell11, Source: "README.md:523", Want: `stops after 350 ms, replaced after 600 ms
 18 records acknowledged, 0 kept`},
-		{Number: 13, Changes: 5, Fails: false, Body: cellBodyChange1, Source: "README.md:222", Want: "KEPT: voter 3 wins term 4 with alerts"},
-		{Number: 14, Changes: 7, Fails: false, Body: cellBodyChange2, Source: "README.md:314", Want: `-- one voter lags
+		{Number: 13, Changes: 5, Fails: false, Body: cellBodyChange1, Source: "README.md:234", Want: "KEPT: voter 3 wins term 4 with alerts"},
+		{Number: 14, Changes: 7, Fails: false, Body: cellBodyChange2, Source: "README.md:329", Want: `-- one voter lags
 voter 3 has [flights(t1)]
 voter 2 has [flights(t1) alerts(t1)]
 voter 3 is refused in term 2
@@ -57,7 +58,7 @@ voter 1 has [flights(t1) gates(t1) crews(t1)]
 voter 3 has [flights(t1) alerts(t2)]
 voter 1 is refused in term 3
 KEPT: voter 3 wins term 4 with alerts`},
-		{Number: 15, Changes: 6, Fails: false, Body: cellBodyChange3, Source: "README.md:248", Want: "PASSED"},
+		{Number: 15, Changes: 6, Fails: false, Body: cellBodyChange3, Source: "README.md:260", Want: "PASSED"},
 	})
 }
 
@@ -175,12 +176,12 @@ func cell03() {
 //line README.md:130
 func TestFirstTryOneVotePerTerm(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:153
+//line README.md:157
 func byLength(b controllertest.Ballot) bool {
 	return oneVote(b) && b.CandidateLastIndex >= b.LastIndex
 }
 
-//line README.md:157
+//line README.md:161
 func oldControllerReturns() (survivors []*Voter) {
 	v1, v2, v3 := newVoter(1), newVoter(2), newVoter(3)
 	v1.Write("gates") // it reaches nobody
@@ -192,24 +193,24 @@ func oldControllerReturns() (survivors []*Voter) {
 }
 
 func cell04() {
-//line README.md:168
+//line README.md:172
 	fmt.Println(elect(byLength, oldControllerReturns()))
 }
 
-//line README.md:168
+//line README.md:172
 func TestSecondTryTheLongerLogWins(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:193
+//line README.md:201
 func byBoth(b controllertest.Ballot) bool {
 	return byLength(b) && b.CandidateLastTerm >= b.LastTerm
 }
 
 func cell05() {
-//line README.md:198
+//line README.md:206
 	fmt.Println(elect(byBoth, oldControllerReturns()))
 }
 
-//line README.md:198
+//line README.md:206
 func TestThirdTryRequireBoth(t *testing.T) { cell.Run(t, 5) }
 
 // A Ballot has these fields, all integers:
@@ -221,37 +222,37 @@ func TestThirdTryRequireBoth(t *testing.T) { cell.Run(t, 5) }
 //	CandidateTerm        the term that the candidate wants to win
 //	CandidateLastTerm, CandidateLastIndex
 //
-//line README.md:250
+//line README.md:265
 func grant(b controllertest.Ballot) bool {
 	panic(lab.YourTurn("write grant"))
 }
 
 func cell06() {
-//line README.md:263
-	lab.Grade(func() error { return controllertest.TestVote(grant) })
+//line README.md:278
+	lab.Grade(func() error { return grade.Vote(grant) })
 }
 
-//line README.md:263
+//line README.md:278
 func TestExerciseGrantAVote(t *testing.T) { cell.Run(t, 6) }
 
 func cell07() {
-//line README.md:304
+//line README.md:319
 	plug.Run(func() {
 		plug.Printf("-- one voter lags\n%s\n", elect(grant, oneVoterLags()))
 		plug.Printf("-- the old controller returns\n%s\n", elect(grant, oldControllerReturns()))
 	})
 }
 
-//line README.md:304
+//line README.md:319
 func TestExerciseGrantAVote2(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:349
+//line README.md:364
 func upToDate(b controllertest.Ballot) bool {
 	lead := cmp.Or(b.CandidateLastTerm-b.LastTerm, b.CandidateLastIndex-b.LastIndex) // first nonzero
 	return oneVote(b) && lead >= 0
 }
 
-//line README.md:356
+//line README.md:371
 func TestL14_AMajorityElectsAVoterWithTheCommittedEntry(t *testing.T) {
 	require.Len(t, oldControllerReturns(), 2, "undo your edit to oldControllerReturns")
 	require.Contains(t, elect(upToDate, oneVoterLags()), "KEPT")
@@ -262,13 +263,13 @@ func TestL14_AMajorityElectsAVoterWithTheCommittedEntry(t *testing.T) {
 	require.Contains(t, elect(byBoth, oldControllerReturns()), "STUCK", "control: no ranking")
 }
 
-//line README.md:384
+//line README.md:399
 var flights = stage.Partition{Topic: "flights", ID: 0}
 
-//line README.md:386
+//line README.md:401
 const partitions, replicationFactor = 1, 3
 
-//line README.md:388
+//line README.md:403
 func open(mode string) *stage.Stage {
 	s := stage.Open(stage.Options{Brokers: 3, Controller: mode})
 	s.CreateTopic("flights", partitions, replicationFactor)
@@ -276,7 +277,7 @@ func open(mode string) *stage.Stage {
 }
 
 func cell09() {
-//line README.md:395
+//line README.md:410
 	s := open("quorum")
 	s.Watch()
 	s.PowerOff(s.Active())
@@ -284,12 +285,12 @@ func cell09() {
 	s.ShowTalk()
 }
 
-//line README.md:395
+//line README.md:410
 func TestAnElection(t *testing.T) { cell.Run(t, 9) }
 
 // electedInTerm2 restarts a voter between the requests of two candidates.
 //
-//line README.md:432
+//line README.md:451
 func electedInTerm2(fsyncVote bool) []stage.BrokerID {
 	s := open("quorum")
 	for id := stage.BrokerID(1); id <= 3; id++ {
@@ -314,15 +315,15 @@ func electedInTerm2(fsyncVote bool) []stage.BrokerID {
 }
 
 func cell10() {
-//line README.md:457
+//line README.md:476
 	fmt.Println("elected in term 2, with fsync:   ", electedInTerm2(true))
 	fmt.Println("elected in term 2, without fsync:", electedInTerm2(false))
 }
 
-//line README.md:457
+//line README.md:476
 func TestAForgottenVote(t *testing.T) { cell.Run(t, 10) }
 
-//line README.md:484
+//line README.md:507
 func isolateLeader(mode string) (stopped, replaced time.Duration, acknowledged, kept int) {
 	s := open(mode)
 	old, start := s.Leader(flights), s.Now()
@@ -339,23 +340,23 @@ func isolateLeader(mode string) (stopped, replaced time.Duration, acknowledged, 
 }
 
 func cell11() {
-//line README.md:500
+//line README.md:523
 	stopped, replaced, acknowledged, kept := isolateLeader("quorum")
 	fmt.Printf("stops after %d ms, replaced after %d ms\n",
 		stopped.Milliseconds(), replaced.Milliseconds())
 	fmt.Printf("%d records acknowledged, %d kept\n", acknowledged, kept)
 }
 
-//line README.md:500
+//line README.md:523
 func TestTheLease(t *testing.T) { cell.Run(t, 11) }
 
-//line README.md:523
+//line README.md:550
 func TestL14_DurableVotesElectOneControllerPerTerm(t *testing.T) {
 	require.Len(t, electedInTerm2(true), 1)
 	require.Len(t, electedInTerm2(false), 2, "control: without the fsync there are two")
 }
 
-//line README.md:528
+//line README.md:555
 func TestL14_TheOldLeaderStopsBeforeTheNextStarts(t *testing.T) {
 	stopped, replaced, _, _ := isolateLeader("quorum")
 	require.NotZero(t, stopped)
@@ -365,7 +366,7 @@ func TestL14_TheOldLeaderStopsBeforeTheNextStarts(t *testing.T) {
 	require.Zero(t, stopped, "control: without a lease it keeps going")
 }
 
-//line README.md:288
+//line README.md:303
 func grantAnswer(b controllertest.Ballot) bool {
 	if b.CandidateLastTerm != b.LastTerm {
 		return oneVote(b) && b.CandidateLastTerm > b.LastTerm
@@ -373,7 +374,7 @@ func grantAnswer(b controllertest.Ballot) bool {
 	return oneVote(b) && b.CandidateLastIndex >= b.LastIndex
 }
 
-//line README.md:157
+//line README.md:161
 func oldControllerReturnsChange1() (survivors []*Voter) {
 	v1, v2, v3 := newVoter(1), newVoter(2), newVoter(3)
 	v1.Write("gates") // it reaches nobody
@@ -384,15 +385,15 @@ func oldControllerReturnsChange1() (survivors []*Voter) {
 	return []*Voter{v1, v3, v2}
 }
 
-//line README.md:197
+//line README.md:205
 func cellBodyChange1() {
 	fmt.Println(elect(byBoth, oldControllerReturnsChange1()))
 }
 
-//line README.md:222
+//line README.md:234
 func TestChange1(t *testing.T) { cell.Run(t, 13) }
 
-//line README.md:303
+//line README.md:318
 func cellBodyChange2() {
 	plug.Run(func() {
 		plug.Printf("-- one voter lags\n%s\n", elect(grantAnswer, oneVoterLags()))
@@ -400,13 +401,13 @@ func cellBodyChange2() {
 	})
 }
 
-//line README.md:314
+//line README.md:329
 func TestChange2(t *testing.T) { cell.Run(t, 14) }
 
-//line README.md:248
+//line README.md:260
 func cellBodyChange3() {
-	lab.Grade(func() error { return controllertest.TestVote(grantAnswer) })
+	lab.Grade(func() error { return grade.Vote(grantAnswer) })
 }
 
-//line README.md:248
+//line README.md:260
 func TestChange3(t *testing.T) { cell.Run(t, 15) }

@@ -27,15 +27,15 @@ func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
 		{Number: 2, Body: cell02, Source: "README.md:104", Want: `retries=0    acknowledged: false  topic [a]
 retries=100  acknowledged: true   topic [a b…]`},
-		{Number: 3, Body: cell03, Source: "README.md:141", Want: `retries=0    acknowledged: false  topic [a b]
+		{Number: 3, Body: cell03, Source: "README.md:145", Want: `retries=0    acknowledged: false  topic [a b]
 retries=100  acknowledged: true   topic [a b b]`},
-		{Number: 4, Body: cell04, Source: "README.md:199", Want: "[ApiVersions Metadata InitProducerID Produce]"},
-		{Number: 5, Body: cell05, Source: "README.md:251", Want: `power failure      topic [a b], error <nil>
+		{Number: 4, Body: cell04, Source: "README.md:207", Want: "[ApiVersions Metadata InitProducerID Produce]"},
+		{Number: 5, Body: cell05, Source: "README.md:263", Want: `power failure      topic [a b], error <nil>
 lost response      topic [a b], error <nil>
 network partition  topic [a b], error <nil>
 full disk          topic [a b], error <nil>`},
-		{Number: 7, Body: cell07, Source: "README.md:342", Want: "NOT STARTED: write respond"},
-		{Number: 8, Changes: 7, Fails: false, Body: cellBodyChange1, Source: "README.md:335", Want: "PASSED"},
+		{Number: 7, Body: cell07, Source: "README.md:358", Want: "NOT STARTED: write respond"},
+		{Number: 8, Changes: 7, Fails: false, Body: cellBodyChange1, Source: "README.md:351", Want: "PASSED"},
 	})
 }
 
@@ -120,23 +120,23 @@ func cell02() {
 //line README.md:104
 func TestTheLeaderLosesPower(t *testing.T) { cell.Run(t, 2) }
 
-//line README.md:136
+//line README.md:140
 func lostResponse(c *kafkatest.Cluster, _ int) {
 	c.DropResponses(kafkatest.Requests{Type: "Produce"}) // only the next one
 }
 
 func cell03() {
-//line README.md:141
+//line README.md:145
 	trySmallProducer(1, lostResponse, 0)
 	trySmallProducer(1, lostResponse, 100)
 }
 
-//line README.md:141
+//line README.md:145
 func TestTheResponseIsLost(t *testing.T) { cell.Run(t, 3) }
 
 // connect returns a client that produces to the topic flights.
 //
-//line README.md:173
+//line README.md:181
 func connect(bootstrap []string, opts ...kgo.Opt) *kgo.Client {
 	return lab.Must(kgo.NewClient(append(opts,
 		kgo.SeedBrokers(bootstrap...),
@@ -149,13 +149,13 @@ func connect(bootstrap []string, opts ...kgo.Opt) *kgo.Client {
 
 // requestLog notes each type of request the first time that a client gets a response to it.
 //
-//line README.md:184
+//line README.md:192
 type requestLog struct {
 	sync.Mutex
 	types []string
 }
 
-//line README.md:190
+//line README.md:198
 func (l *requestLog) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
 	l.Lock()
 	defer l.Unlock()
@@ -165,7 +165,7 @@ func (l *requestLog) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ t
 }
 
 func cell04() {
-//line README.md:199
+//line README.md:207
 	setup.WithTB(func(t testing.TB) {
 		log := &requestLog{}
 		producer := connect(start(t, 1).Addrs(), kgo.WithHooks(log), kgo.DisableClientMetrics())
@@ -175,10 +175,10 @@ func cell04() {
 	})
 }
 
-//line README.md:199
+//line README.md:207
 func TestFixItLetTheBrokerRecognizeARetry(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:224
+//line README.md:236
 func networkPartition(c *kafkatest.Cluster, leader int) {
 	for other := 1; other <= 3; other++ {
 		if other != leader {
@@ -187,7 +187,7 @@ func networkPartition(c *kafkatest.Cluster, leader int) {
 	}
 }
 
-//line README.md:232
+//line README.md:244
 func fullDisk(c *kafkatest.Cluster, leader int) {
 	c.FailDisk(leader, syscall.ENOSPC)
 	time.AfterFunc(time.Second, func() { c.FailDisk(leader, nil) })
@@ -195,7 +195,7 @@ func fullDisk(c *kafkatest.Cluster, leader int) {
 
 // produceThrough produces a, injects a fault, and produces b. It returns the topic's contents.
 //
-//line README.md:237
+//line README.md:249
 func produceThrough(t testing.TB, inject fault, opts ...kgo.Opt) ([]string, error) {
 	c := start(t, 3)
 	producer := connect(c.Addrs(), append(opts, kgo.ProduceRequestTimeout(2*time.Second))...)
@@ -209,7 +209,7 @@ func produceThrough(t testing.TB, inject fault, opts ...kgo.Opt) ([]string, erro
 }
 
 func cell05() {
-//line README.md:251
+//line README.md:263
 	names := []string{"power failure", "lost response", "network partition", "full disk"}
 	for i, inject := range []fault{powerFailure, lostResponse, networkPartition, fullDisk} {
 		setup.WithTB(func(t testing.TB) {
@@ -219,10 +219,10 @@ func cell05() {
 	}
 }
 
-//line README.md:251
+//line README.md:263
 func TestFixItLetTheBrokerRecognizeARetry2(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:283
+//line README.md:299
 func TestL15_IdempotenceMakesRetriesSafe(t *testing.T) {
 	require.Equal(t, []string{"a", "b"}, lab.Must(produceThrough(t, lostResponse)))
 
@@ -230,20 +230,20 @@ func TestL15_IdempotenceMakesRetriesSafe(t *testing.T) {
 	require.Contains(t, fmt.Sprint(plain), "b b", "control: without idempotence the retry is a duplicate")
 }
 
-//line README.md:337
+//line README.md:353
 func respond(key, version int16, correlationID, port int32) lab.Message {
 	panic(lab.YourTurn("write respond"))
 }
 
 func cell07() {
-//line README.md:342
+//line README.md:358
 	lab.Grade(func() error { return kafkagrade.Handshake(respond) })
 }
 
-//line README.md:342
+//line README.md:358
 func TestExerciseBeABroker(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:367
+//line README.md:383
 func respondAnswer(key, version int16, correlationID, port int32) lab.Message {
 	m := lab.Message{}.Int32(correlationID)
 	switch {
@@ -264,10 +264,10 @@ func respondAnswer(key, version int16, correlationID, port int32) lab.Message {
 	return nil
 }
 
-//line README.md:335
+//line README.md:351
 func cellBodyChange1() {
 	lab.Grade(func() error { return kafkagrade.Handshake(respondAnswer) })
 }
 
-//line README.md:335
+//line README.md:351
 func TestChange1(t *testing.T) { cell.Run(t, 8) }

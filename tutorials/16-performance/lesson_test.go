@@ -14,11 +14,11 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/singleflight"
 	"logbook/engine/commitlog"
-	"logbook/engine/commitlog/logtest"
 	"logbook/engine/lab"
 	"logbook/engine/lab/measure"
 	"logbook/engine/record"
 	"logbook/engine/vfs"
+	"logbook/tutorials/grade"
 	"logbook/tutorials/plug"
 	"logbook/tutorials/weave/cell"
 )
@@ -28,30 +28,30 @@ func TestMain(m *testing.M) {
 		{Number: 1, Body: cell01, Source: "README.md:27", Want: `append … µs, read … µs (kafka-lite: 614 and 12)
 write … µs, fsync … µs
 appends per second: … with one writer, … with 64`},
-		{Number: 2, Body: cell02, Source: "README.md:112", Want: `80 a second:    800 appends, p50   10 ms, p99   10 ms, max   10 ms
+		{Number: 2, Body: cell02, Source: "README.md:116", Want: `80 a second:    800 appends, p50   10 ms, p99   10 ms, max   10 ms
 125 a second:  1250 appends, p50 1258 ms, p99 2484 ms, max 2508 ms`},
-		{Number: 3, Body: cell03, Source: "README.md:163", Want: `Ten seconds of load: p99 in ms (log scale) by appends per second
+		{Number: 3, Body: cell03, Source: "README.md:171", Want: `Ten seconds of load: p99 in ms (log scale) by appends per second
 one fsync each: 10 at 50, 10 at 80, 10 at 100, 108 at 101, 504 at 105, 999 at 110, 2484 at 125, 4956 at 150, 10894 at 210,
 shared fsyncs: 10 at 50, 10 at 80, 10 at 100, 19 at 101, 20 at 105, 20 at 110, 20 at 125, 20 at 150, 20 at 210`},
-		{Number: 5, Body: cell05, Source: "README.md:262", Want: "acknowledged: 8, survived: …"},
-		{Number: 7, Body: cell07, Source: "README.md:320", Want: "NOT STARTED: write group"},
-		{Number: 8, Body: cell08, Source: "README.md:393", Want: "NOT STARTED: write group, then run this cell again"},
-		{Number: 10, Body: cell10, Source: "README.md:522", Want: `closed loop:    900 appends, p50   10 ms, p99   10 ms, max 1010 ms
+		{Number: 5, Body: cell05, Source: "README.md:270", Want: "acknowledged: 8, survived: …"},
+		{Number: 7, Body: cell07, Source: "README.md:332", Want: "NOT STARTED: write group"},
+		{Number: 8, Body: cell08, Source: "README.md:405", Want: "NOT STARTED: write group, then run this cell again"},
+		{Number: 10, Body: cell10, Source: "README.md:534", Want: `closed loop:    900 appends, p50   10 ms, p99   10 ms, max 1010 ms
 open loop:      800 appends, p50   10 ms, p99  990 ms, max 1010 ms
 open, shared:   800 appends, p50   10 ms, p99  920 ms, max 1010 ms`},
-		{Number: 11, Body: cell11, Source: "README.md:555", Want: `The disk stalls from second 5 to 6: latency in ms by arrival in seconds
+		{Number: 11, Body: cell11, Source: "README.md:571", Want: `The disk stalls from second 5 to 6: latency in ms by arrival in seconds
 open loop, one fsync each: 10 at 0, 10 at 4.99, 1010 at 5, 810 at 6, 610 at 7, 410 at 8, 210 at 9, 12 at 9.99,
 open loop, shared fsyncs: 10 at 0, 10 at 4.99, 1010 at 5, 20 at 6, 10 at 7, 10 at 8, 10 at 9, 10 at 9.99,
 closed loop's p99: 10 at 0, 10 at 10`},
-		{Number: 13, Changes: 2, Fails: false, Body: cellBodyChange1, Source: "README.md:131", Want: "125 a second:  1250 appends, p50   16 ms, p99   20 ms, max   20 ms"},
-		{Number: 14, Changes: 8, Fails: false, Body: cellBodyChange2, Source: "README.md:403", Want: "acknowledged: 8, survived: 8"},
+		{Number: 13, Changes: 2, Fails: false, Body: cellBodyChange1, Source: "README.md:139", Want: "125 a second:  1250 appends, p50   16 ms, p99   20 ms, max   20 ms"},
+		{Number: 14, Changes: 8, Fails: false, Body: cellBodyChange2, Source: "README.md:415", Want: "acknowledged: 8, survived: 8"},
 		{Number: 15, Changes: 9, Fails: false, Body: func() {
 			cell.RunTests([]testing.InternalTest{{Name: "TestYourLongestWait", F: testYourLongestWaitChange3}})
-		}, Source: "README.md:481", Want: `=== RUN   TestYourLongestWait
+		}, Source: "README.md:493", Want: `=== RUN   TestYourLongestWait
 longest wait: 20ms, bound of two flushes: 20ms
 --- PASS: TestYourLongestWait…
 PASS`},
-		{Number: 16, Changes: 7, Fails: false, Body: cellBodyChange4, Source: "README.md:313", Want: "PASSED"},
+		{Number: 16, Changes: 7, Fails: false, Body: cellBodyChange4, Source: "README.md:325", Want: "PASSED"},
 	})
 }
 
@@ -82,15 +82,15 @@ func TestOneAppend(t *testing.T) { cell.Run(t, 1) }
 
 // A Disk returns how long an fsync takes if it begins at start.
 //
-//line README.md:80
+//line README.md:84
 type Disk func(start time.Duration) time.Duration
 
-//line README.md:83
+//line README.md:87
 func healthy(time.Duration) time.Duration { return 10 * time.Millisecond }
 
 // model returns the latencies of ten seconds of appends, at rate appends a second.
 //
-//line README.md:85
+//line README.md:89
 func model(disk Disk, rate int, share bool) (latencies []time.Duration) {
 	var start, end time.Duration // of the last fsync in the queue
 	for i := range 10 * rate {
@@ -105,30 +105,30 @@ func model(disk Disk, rate int, share bool) (latencies []time.Duration) {
 	return latencies
 }
 
-//line README.md:100
+//line README.md:104
 func percentileMs(latencies []time.Duration, p int) int64 {
 	sorted := slices.Sorted(slices.Values(latencies))
 	rank := (len(sorted)*p + 99) / 100 // rounded up
 	return sorted[rank-1].Milliseconds()
 }
 
-//line README.md:106
+//line README.md:110
 func report(label string, latencies []time.Duration) {
 	fmt.Printf("%-14s %4d appends, p50 %4d ms, p99 %4d ms, max %4d ms\n", label, len(latencies),
 		percentileMs(latencies, 50), percentileMs(latencies, 99), percentileMs(latencies, 100))
 }
 
 func cell02() {
-//line README.md:112
+//line README.md:116
 	const share = false
 	report("80 a second:", model(healthy, 80, share))
 	report("125 a second:", model(healthy, 125, share))
 }
 
-//line README.md:112
+//line README.md:116
 func TestTheQueue(t *testing.T) { cell.Run(t, 2) }
 
-//line README.md:153
+//line README.md:161
 func curve(name string, share bool) measure.Line {
 	line := measure.Line{Name: name}
 	for _, rate := range []int{50, 80, 100, 101, 105, 110, 125, 150, 210} {
@@ -139,24 +139,24 @@ func curve(name string, share bool) measure.Line {
 }
 
 func cell03() {
-//line README.md:163
+//line README.md:171
 	measure.Chart{
 		Title: "Ten seconds of load", X: "appends per second", Y: "p99 in ms", LogY: true,
 		Lines: []measure.Line{curve("one fsync each", false), curve("shared fsyncs", true)},
 	}.Show()
 }
 
-//line README.md:163
+//line README.md:171
 func TestLatencyAgainstLoad(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:192
+//line README.md:200
 func TestL16_SharingLimitsTheWaitToTwoFsyncs(t *testing.T) {
 	require.LessOrEqual(t, slices.Max(model(healthy, 125, true)), 20*time.Millisecond)
 	require.Greater(t, slices.Max(model(healthy, 125, false)), 2*time.Second,
 		"control: with one fsync each, the queue grows")
 }
 
-//line README.md:213
+//line README.md:221
 func joinRunning(flush func()) (commit func()) {
 	var flight singleflight.Group
 	return func() {
@@ -169,7 +169,7 @@ func joinRunning(flush func()) (commit func()) {
 
 // survivors counts the records that survive if the power fails just as they are acknowledged.
 //
-//line README.md:223
+//line README.md:231
 func survivors(newCommit func(flush func()) func()) int64 {
 	var written, survived atomic.Int64
 	var durable [8]atomic.Bool // by offset: is the record on the disk?
@@ -208,14 +208,14 @@ func survivors(newCommit func(flush func()) func()) int64 {
 }
 
 func cell05() {
-//line README.md:262
+//line README.md:270
 	fmt.Println("acknowledged: 8, survived:", survivors(joinRunning))
 }
 
-//line README.md:262
+//line README.md:270
 func TestATemptingGroupCommit(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:297
+//line README.md:309
 func TestL16_ARecordNeedsAFlushThatStartsAfterIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ownFlush := func(flush func()) func() { return flush }
@@ -224,36 +224,36 @@ func TestL16_ARecordNeedsAFlushThatStartsAfterIt(t *testing.T) {
 	})
 }
 
-//line README.md:315
+//line README.md:327
 func group(flush func()) (commit func()) {
 	panic(lab.YourTurn("write group"))
 }
 
 func cell07() {
-//line README.md:320
-	lab.Grade(func() error { return logtest.TestGroupCommit(group) })
+//line README.md:332
+	lab.Grade(func() error { return grade.GroupCommit(group) })
 }
 
-//line README.md:320
+//line README.md:332
 func TestExerciseWriteAGroupCommit(t *testing.T) { cell.Run(t, 7) }
 
 func cell08() {
-//line README.md:393
+//line README.md:405
 	plug.Run(func() {
 		survived := plug.Call("eight writers", func() int64 { return survivors(group) })
 		fmt.Println("acknowledged: 8, survived:", survived)
 	})
 }
 
-//line README.md:393
+//line README.md:405
 func TestYourCodeInThePowerFailure(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:422
+//line README.md:434
 const timePerFlush = 10 * time.Millisecond
 
 // waitsUnderLoad returns how long each call of commit takes during two seconds of load.
 //
-//line README.md:424
+//line README.md:436
 func waitsUnderLoad(newCommit func(flush func()) func()) ([]time.Duration, error) {
 	load := func() []time.Duration {
 		commit := newCommit(func() { time.Sleep(timePerFlush) })
@@ -268,7 +268,7 @@ func waitsUnderLoad(newCommit func(flush func()) func()) ([]time.Duration, error
 
 // onVirtualClock runs f, and reports whether it finished within five seconds of real time.
 //
-//line README.md:437
+//line README.md:449
 func onVirtualClock(t *testing.T, f func()) bool {
 	var finished atomic.Bool
 	// Guard also catches the panic of synctest.Test about a goroutine that outlives f.
@@ -281,7 +281,7 @@ func onVirtualClock(t *testing.T, f func()) bool {
 	return finished.Load()
 }
 
-//line README.md:450
+//line README.md:462
 func reportLongestWait(t *testing.T, newCommit func(flush func()) func(), realClock bool) {
 	var waits []time.Duration
 	var err error
@@ -305,13 +305,13 @@ func reportLongestWait(t *testing.T, newCommit func(flush func()) func(), realCl
 		slices.Max(waits).Round(time.Millisecond), 2*timePerFlush)
 }
 
-//line README.md:475
+//line README.md:487
 func TestYourLongestWait(t *testing.T) {
 	const realClock = false
 	reportLongestWait(t, group, realClock)
 }
 
-//line README.md:507
+//line README.md:519
 func stalling(start time.Duration) time.Duration {
 	if start >= 5*time.Second && start < 6*time.Second {
 		return 6*time.Second - start + healthy(start)
@@ -319,7 +319,7 @@ func stalling(start time.Duration) time.Duration {
 	return healthy(start)
 }
 
-//line README.md:514
+//line README.md:526
 func closedLoop(disk Disk) (latencies []time.Duration) {
 	for now := time.Duration(0); now < 10*time.Second; now += disk(now) {
 		latencies = append(latencies, disk(now))
@@ -328,16 +328,16 @@ func closedLoop(disk Disk) (latencies []time.Duration) {
 }
 
 func cell10() {
-//line README.md:522
+//line README.md:534
 	report("closed loop:", closedLoop(stalling))
 	report("open loop:", model(stalling, 80, false))
 	report("open, shared:", model(stalling, 80, true))
 }
 
-//line README.md:522
+//line README.md:534
 func TestTheDiskStalls(t *testing.T) { cell.Run(t, 10) }
 
-//line README.md:543
+//line README.md:559
 func overTime(name string, share bool) measure.Line {
 	const rate = 80
 	latencies := model(stalling, rate, share)
@@ -350,7 +350,7 @@ func overTime(name string, share bool) measure.Line {
 }
 
 func cell11() {
-//line README.md:555
+//line README.md:571
 	p99 := float64(percentileMs(closedLoop(stalling), 99))
 	measure.Chart{
 		Title: "The disk stalls from second 5 to 6", X: "arrival in seconds", Y: "latency in ms",
@@ -362,12 +362,12 @@ func cell11() {
 	}.Show()
 }
 
-//line README.md:555
+//line README.md:571
 func TestTheDiskStalls2(t *testing.T) { cell.Run(t, 11) }
 
 // appender opens the engine's log on disk, and returns a function that appends one record.
 //
-//line README.md:588
+//line README.md:604
 func appender(t *testing.T, disk Disk) func() {
 	files := vfs.NewMem()
 	log := lab.Must(commitlog.Open("log", commitlog.Options{FS: files}))
@@ -382,7 +382,7 @@ func appender(t *testing.T, disk Disk) func() {
 	return func() { lab.Must(log.Append(small)) }
 }
 
-//line README.md:605
+//line README.md:621
 func TestL16_TheEngineAgreesWithTheModel(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		open := measure.Schedule(80, 10*time.Second, appender(t, stalling))
@@ -396,7 +396,7 @@ func TestL16_TheEngineAgreesWithTheModel(t *testing.T) {
 	})
 }
 
-//line README.md:354
+//line README.md:366
 func groupAnswer(flush func()) (commit func()) {
 	var mu sync.Mutex
 	var started, finished int64 // numbers of flushes
@@ -423,17 +423,17 @@ func groupAnswer(flush func()) (commit func()) {
 	}
 }
 
-//line README.md:111
+//line README.md:115
 func cellBodyChange1() {
 	const share = true
 	report("80 a second:", model(healthy, 80, share))
 	report("125 a second:", model(healthy, 125, share))
 }
 
-//line README.md:131
+//line README.md:139
 func TestChange1(t *testing.T) { cell.Run(t, 13) }
 
-//line README.md:392
+//line README.md:404
 func cellBodyChange2() {
 	plug.Run(func() {
 		survived := plug.Call("eight writers", func() int64 { return survivors(groupAnswer) })
@@ -441,22 +441,22 @@ func cellBodyChange2() {
 	})
 }
 
-//line README.md:403
+//line README.md:415
 func TestChange2(t *testing.T) { cell.Run(t, 14) }
 
-//line README.md:475
+//line README.md:487
 func testYourLongestWaitChange3(t *testing.T) {
 	const realClock = false
 	reportLongestWait(t, groupAnswer, realClock)
 }
 
-//line README.md:481
+//line README.md:493
 func TestChange3(t *testing.T) { cell.Run(t, 15) }
 
-//line README.md:313
+//line README.md:325
 func cellBodyChange4() {
-	lab.Grade(func() error { return logtest.TestGroupCommit(groupAnswer) })
+	lab.Grade(func() error { return grade.GroupCommit(groupAnswer) })
 }
 
-//line README.md:313
+//line README.md:325
 func TestChange4(t *testing.T) { cell.Run(t, 16) }

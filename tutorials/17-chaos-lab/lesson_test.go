@@ -25,7 +25,7 @@ func TestMain(m *testing.M) {
 		{Number: 2, Body: cell02, Source: "README.md:131", Want: `seed 0 begins [fetch(3) fetch(2) fetch(1) restart(2) restart(3) fetch(1)]
 306 of 10000 seeds fail
 the first is seed 8`},
-		{Number: 3, Body: cell03, Source: "README.md:160", Want: `1. After step 21, fetch(2)
+		{Number: 3, Body: cell03, Source: "README.md:164", Want: `1. After step 21, fetch(2)
    broker 1  leader, ISR [1 2 3], epoch 2  HW 1  0:DTW-ATL(e0)  1:v1(e2)
    broker 2  follower, epoch 2             HW 1  0:DTW-ATL(e0)  1:v1(e2)
    broker 3  follower, epoch 2             HW 1  0:DTW-ATL(e0)  1:v1(e2)
@@ -41,8 +41,8 @@ the first is seed 8`},
    broker 1  follower, epoch 3             HW 2  0:DTW-ATL(e0)  1:v1(e2)
    broker 2  leader, ISR [1 2 3], epoch 3  HW 1  0:DTW-ATL(e0)
    broker 3  follower, epoch 3             HW 2  0:DTW-ATL(e0)  1:v1(e2)`},
-		{Number: 4, Body: cell04, Source: "README.md:198", Want: "0 of 10000 seeds fail"},
-		{Number: 5, Body: cell05, Source: "README.md:242", Want: `1. After step 4, kill(1)
+		{Number: 4, Body: cell04, Source: "README.md:206", Want: "0 of 10000 seeds fail"},
+		{Number: 5, Body: cell05, Source: "README.md:254", Want: `1. After step 4, kill(1)
    broker 1  down               HW 1  0:DTW-ATL(e0)  1:v1(e0)  2:v2(e0)
    broker 2  follower, epoch 0  HW 1  0:DTW-ATL(e0)
    broker 3  follower, epoch 0  HW 1  0:DTW-ATL(e0)
@@ -54,9 +54,9 @@ the first is seed 8`},
    broker 1  leader, ISR [1 2], epoch 3  HW 2  0:DTW-ATL(e0)  1:v1(e0)
    broker 2  follower, epoch 3           HW 2  0:DTW-ATL(e0)  1:v3(e2)
    broker 3  down                        HW 1  0:DTW-ATL(e0)`},
-		{Number: 7, Body: cell07, Source: "README.md:347", Want: "NOT STARTED: write shrink"},
-		{Number: 8, Body: cell08, Source: "README.md:394", Want: "NOT STARTED: write shrink, then run this cell again"},
-		{Number: 9, Body: cell09, Source: "README.md:476", Want: `NOT STARTED: write shrink, then run this cell again
+		{Number: 7, Body: cell07, Source: "README.md:359", Want: "NOT STARTED: write shrink"},
+		{Number: 8, Body: cell08, Source: "README.md:406", Want: "NOT STARTED: write shrink, then run this cell again"},
+		{Number: 9, Body: cell09, Source: "README.md:488", Want: `NOT STARTED: write shrink, then run this cell again
 3 brokers, manual controller, acks=1, faults: cut
   1.189 s  broker 2 is isolated
   2.800 s  broker 1 leads flights/1 in epoch 1, from offset 0
@@ -86,12 +86,12 @@ routes/0 at the end:
   broker 1  leader in epoch 0, ISR [1 2 3], high watermark 1  v2 (epoch 0)
   broker 2  follower in epoch 0, ISR [1 2 3], high watermark 1  v2 (epoch 0)
   broker 3  follower in epoch 0, ISR [1 2 3], high watermark 1  v2 (epoch 0)`},
-		{Number: 10, Changes: 4, Fails: false, Body: cellBodyChange1, Source: "README.md:216", Want: `16 of 10000 seeds fail
+		{Number: 10, Changes: 4, Fails: false, Body: cellBodyChange1, Source: "README.md:228", Want: `16 of 10000 seeds fail
 the first is seed 688`},
-		{Number: 11, Changes: 8, Fails: false, Body: cellBodyChange2, Source: "README.md:413", Want: `seed 8:   [produce(1) fetch(3) fetch(2) fetch(2) fetch(3) restart(2) elect(2)]
+		{Number: 11, Changes: 8, Fails: false, Body: cellBodyChange2, Source: "README.md:425", Want: `seed 8:   [produce(1) fetch(3) fetch(2) fetch(2) fetch(3) restart(2) elect(2)]
 seed 688: [produce(1) kill(1) elect(2) produce(2) fetch(3) fetch(3) restart(1) elect(1)]`},
-		{Number: 12, Changes: 9, Fails: false, Body: cellBodyChange3, Source: "README.md:523", Want: "yours: [  1.189s cut 2  17.994s produce 1  18.138s produce 3  18.908s produce 3  19.945s produce 1]"},
-		{Number: 13, Changes: 7, Fails: false, Body: cellBodyChange4, Source: "README.md:336", Want: "PASSED"},
+		{Number: 12, Changes: 9, Fails: false, Body: cellBodyChange3, Source: "README.md:539", Want: "yours: [  1.189s cut 2  17.994s produce 1  18.138s produce 3  18.908s produce 3  19.945s produce 1]"},
+		{Number: 13, Changes: 7, Fails: false, Body: cellBodyChange4, Source: "README.md:348", Want: "PASSED"},
 	})
 }
 
@@ -217,7 +217,7 @@ func cell02() {
 //line README.md:131
 func TestASimulator(t *testing.T) { cell.Run(t, 2) }
 
-//line README.md:146
+//line README.md:150
 func draw(steps []Step, recovery Recovery, moments ...int) {
 	var story storyboard.Story
 	for _, n := range moments {
@@ -232,41 +232,41 @@ func draw(steps []Step, recovery Recovery, moments ...int) {
 }
 
 func cell03() {
-//line README.md:160
+//line README.md:164
 	draw(plan(8, basic), byHighWatermark, 21, 23, 24, 25)
 }
 
-//line README.md:160
+//line README.md:164
 func TestASimulator2(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:195
+//line README.md:203
 func byLength(follower, leader *model.Replica) { follower.Truncate(len(leader.Log)) }
 
 func cell04() {
-//line README.md:198
+//line README.md:206
 	report(search(byLength, basic))
 }
 
-//line README.md:198
+//line README.md:206
 func TestASecondBug(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:238
+//line README.md:250
 var kill = Action{"kill", func(_ *Cluster, b *model.Replica) { b.Down = true }}
 
-//line README.md:239
+//line README.md:251
 var withKill = slices.Concat(basic, []Action{kill})
 
 func cell05() {
-//line README.md:242
+//line README.md:254
 	draw(plan(688, withKill), byLength, 4, 31, 32)
 }
 
-//line README.md:242
+//line README.md:254
 func TestASecondBug2(t *testing.T) { cell.Run(t, 5) }
 
 // byEpoch finds the same offset as in lesson 11, by looking at both logs.
 //
-//line README.md:283
+//line README.md:295
 func byEpoch(follower, leader *model.Replica) {
 	n, limit := 0, min(len(follower.Log), len(leader.Log))
 	for n < limit && follower.Log[n].Epoch == leader.Log[n].Epoch {
@@ -275,7 +275,7 @@ func byEpoch(follower, leader *model.Replica) {
 	follower.Truncate(n)
 }
 
-//line README.md:294
+//line README.md:306
 func TestL17_EpochsSurviveTheSearch(t *testing.T) {
 	try := func(name string, actions []Action) {
 		require.Empty(t, search(byEpoch, actions))
@@ -288,7 +288,7 @@ func TestL17_EpochsSurviveTheSearch(t *testing.T) {
 	try("with kill", withKill)
 }
 
-//line README.md:306
+//line README.md:318
 func TestL17_SomeBugsHideUntilTheirFaultIsSimulated(t *testing.T) {
 	require.NotEmpty(t, search(byLength, withKill))
 	require.Empty(t, search(byLength, basic), "control: without kill the wrong rule passes")
@@ -296,21 +296,21 @@ func TestL17_SomeBugsHideUntilTheirFaultIsSimulated(t *testing.T) {
 
 // S is the type of a step: a letter in the grader, and later our Step and the engine's.
 //
-//line README.md:341
+//line README.md:353
 func shrink[S any](steps []S, fails func([]S) bool) []S {
 	panic(lab.YourTurn("write shrink"))
 }
 
 func cell07() {
-//line README.md:347
+//line README.md:359
 	lab.Grade(func() error { return grade.Shrinker(shrink) })
 }
 
-//line README.md:347
+//line README.md:359
 func TestExerciseShrinkAFailure(t *testing.T) { cell.Run(t, 7) }
 
 func cell08() {
-//line README.md:394
+//line README.md:406
 	losesWith := func(recovery Recovery) func([]Step) bool {
 		return func(steps []Step) bool {
 			_, lost := run(steps, recovery)
@@ -326,10 +326,10 @@ func cell08() {
 	})
 }
 
-//line README.md:394
+//line README.md:406
 func TestExerciseShrinkAFailure2(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:449
+//line README.md:461
 var config = sim.Config{
 	Seed: 21, Controller: "manual", Acks: "leader", Faults: []sim.Fault{sim.Cut},
 }
@@ -337,7 +337,7 @@ var config = sim.Config{
 // reusesOffset asks for one kind of violation, or shrinking could drift to a different bug.
 // Both writes must come from steps: every run ends with a few more, which the film omits.
 //
-//line README.md:453
+//line README.md:465
 func reusesOffset(steps []sim.Step) bool {
 	writes := 0 // their values are v1, v2 and so on
 	for _, step := range steps {
@@ -357,11 +357,11 @@ func reusesOffset(steps []sim.Step) bool {
 
 // A film stops soon after its last step, so we add this one.
 //
-//line README.md:472
+//line README.md:484
 var heal = sim.Step{At: 20 * time.Second, What: "heal"}
 
 func cell09() {
-//line README.md:476
+//line README.md:488
 	all := sim.Plan(config).Steps
 	steps := []sim.Step{all[0], all[27], all[28], all[29], all[31]}
 	plug.Run(func() {
@@ -376,12 +376,12 @@ func cell09() {
 	film.Show(small)
 }
 
-//line README.md:476
+//line README.md:488
 func TestYourCodeOnTheRealSimulator(t *testing.T) { cell.Run(t, 9) }
 
 // Start again after each removal, and stop when a whole pass has removed nothing.
 //
-//line README.md:374
+//line README.md:386
 func shrinkAnswer[S any](steps []S, fails func([]S) bool) []S {
 	for i := range steps {
 		fewer := slices.Concat(steps[:i], steps[i+1:])
@@ -392,16 +392,16 @@ func shrinkAnswer[S any](steps []S, fails func([]S) bool) []S {
 	return steps
 }
 
-//line README.md:197
+//line README.md:205
 func cellBodyChange1() {
 	kill := Action{"kill", func(_ *Cluster, b *model.Replica) { b.Down = true }}
 	report(search(byLength, append(basic, kill)))
 }
 
-//line README.md:216
+//line README.md:228
 func TestChange1(t *testing.T) { cell.Run(t, 10) }
 
-//line README.md:393
+//line README.md:405
 func cellBodyChange2() {
 	losesWith := func(recovery Recovery) func([]Step) bool {
 		return func(steps []Step) bool {
@@ -418,10 +418,10 @@ func cellBodyChange2() {
 	})
 }
 
-//line README.md:413
+//line README.md:425
 func TestChange2(t *testing.T) { cell.Run(t, 11) }
 
-//line README.md:475
+//line README.md:487
 func cellBodyChange3() {
 	all := sim.Plan(config).Steps
 	steps := []sim.Step{all[0], all[27], all[28], all[29], all[31]}
@@ -437,13 +437,13 @@ func cellBodyChange3() {
 	film.Show(small)
 }
 
-//line README.md:523
+//line README.md:539
 func TestChange3(t *testing.T) { cell.Run(t, 12) }
 
-//line README.md:336
+//line README.md:348
 func cellBodyChange4() {
 	lab.Grade(func() error { return grade.Shrinker(shrinkAnswer) })
 }
 
-//line README.md:336
+//line README.md:348
 func TestChange4(t *testing.T) { cell.Run(t, 13) }

@@ -32,11 +32,11 @@ sequence 1   check off: offset 1   on: offset 1
 sequence 1   check off: offset 2   on: offset 1
 sequence 3   check off: offset 3   on: OUT_OF_ORDER_SEQUENCE_NUMBER
 sequence 2   check off: offset 4   on: offset 2`},
-		{Number: 4, Body: cell04, Source: "README.md:176", Want: `coordinator  [open]             the successor adds [complete]
+		{Number: 4, Body: cell04, Source: "README.md:180", Want: `coordinator  [open]             the successor adds [complete]
 alerts       [late:DTW COMMIT]  the successor adds [ABORT]
 offsets      [next:1]           the successor adds [ABORT]
 committed:   [late:DTW]`},
-		{Number: 5, Body: cell05, Source: "README.md:206", Want: `coordinator  [open decided]     the successor adds [complete]
+		{Number: 5, Body: cell05, Source: "README.md:214", Want: `coordinator  [open decided]     the successor adds [complete]
 alerts       [late:DTW COMMIT]  the successor adds [COMMIT]
 offsets      [next:1]           the successor adds [COMMIT]
 committed:   [late:DTW next:1]
@@ -48,23 +48,23 @@ crash after write 4 commits [late:DTW next:1]
 crash after write 5 commits [late:DTW next:1]
 crash after write 6 commits [late:DTW next:1]
 crash after write 7 commits [late:DTW next:1]`},
-		{Number: 8, Body: cell08, Source: "README.md:358", Want: `read_committed: ["late: DTW" "late: ATL"]
+		{Number: 8, Body: cell08, Source: "README.md:370", Want: `read_committed: ["late: DTW" "late: ATL"]
 offset 0, producer epoch 0: late: DTW (aborted)
 offset 1, producer epoch 0: late: ATL (aborted)
 offset 2, producer epoch 1: abort (marker)
 offset 3, producer epoch 2: late: DTW (committed)
 offset 4, producer epoch 2: late: ATL (committed)
 offset 5, producer epoch 3: commit (marker)`},
-		{Number: 9, Body: cell09, Source: "README.md:409", Want: `zombie: PRODUCER_FENCED: There is a newer producer with the same transactionalId which fences the current one.
+		{Number: 9, Body: cell09, Source: "README.md:425", Want: `zombie: PRODUCER_FENCED: There is a newer producer with the same transactionalId which fences the current one.
 alerts: ["late: ATL"]`},
-		{Number: 10, Body: cell10, Source: "README.md:455", Want: "NOT STARTED: write committed"},
-		{Number: 11, Body: cell11, Source: "README.md:521", Want: `consumer: [ATL]
+		{Number: 10, Body: cell10, Source: "README.md:475", Want: "NOT STARTED: write committed"},
+		{Number: 11, Body: cell11, Source: "README.md:541", Want: `consumer: [ATL]
 NOT STARTED: write committed, then run this cell again
 skipOpen: [ATL LAS]`},
-		{Number: 12, Changes: 5, Fails: false, Body: cellBodyChange1, Source: "README.md:242", Want: "crash after write 2 commits [late:DTW]"},
-		{Number: 13, Changes: 11, Fails: false, Body: cellBodyChange2, Source: "README.md:547", Want: `consumer: [ATL]
+		{Number: 12, Changes: 5, Fails: false, Body: cellBodyChange1, Source: "README.md:254", Want: "crash after write 2 commits [late:DTW]"},
+		{Number: 13, Changes: 11, Fails: false, Body: cellBodyChange2, Source: "README.md:571", Want: `consumer: [ATL]
 yours:    [ATL]`},
-		{Number: 14, Changes: 10, Fails: false, Body: cellBodyChange3, Source: "README.md:442", Want: "PASSED"},
+		{Number: 14, Changes: 10, Fails: false, Body: cellBodyChange3, Source: "README.md:462", Want: "PASSED"},
 	})
 }
 
@@ -108,12 +108,12 @@ func cell01() {
 //line README.md:42
 func TestSentTwice(t *testing.T) { cell.Run(t, 1) }
 
-//line README.md:77
+//line README.md:81
 func start(t testing.TB) *kafkatest.Cluster {
 	return kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"flights": 1, "alerts": 1}})
 }
 
-//line README.md:83
+//line README.md:87
 func TestL18_ARetryIsStoredOnceEvenAfterARestart(t *testing.T) {
 	c, model := start(t), Partition{Check: true}
 	for _, sequence := range []int{0, 1, 1, 3, 2} {
@@ -129,13 +129,13 @@ func TestL18_ARetryIsStoredOnceEvenAfterARestart(t *testing.T) {
 	require.NotEqual(t, withoutID(), withoutID(), "control: without an id a retry is stored again")
 }
 
-//line README.md:107
+//line README.md:111
 type Logs struct {
 	entries    map[string][]string
 	writesLeft int // until the crash; later writes never happen
 }
 
-//line README.md:112
+//line README.md:116
 func (l *Logs) Write(log, entry string) {
 	if l.writesLeft > 0 {
 		l.writesLeft--
@@ -143,7 +143,7 @@ func (l *Logs) Write(log, entry string) {
 	}
 }
 
-//line README.md:119
+//line README.md:123
 func (l *Logs) Committed() (records []string) {
 	for _, partition := range []string{"alerts", "offsets"} {
 		if log := l.entries[partition]; len(log) > 1 && log[1] == "COMMIT" {
@@ -155,14 +155,14 @@ func (l *Logs) Committed() (records []string) {
 
 // finish is how the coordinator ends a transaction, and takeOver how its successor starts.
 //
-//line README.md:128
+//line README.md:132
 func finish(l *Logs, marker string) {
 	l.Write("alerts", marker)
 	l.Write("offsets", marker)
 	l.Write("coordinator", "complete")
 }
 
-//line README.md:135
+//line README.md:139
 func takeOver(l *Logs) {
 	switch own := l.entries["coordinator"]; own[len(own)-1] {
 	case "open": // the producer may not have written everything
@@ -172,7 +172,7 @@ func takeOver(l *Logs) {
 	}
 }
 
-//line README.md:153
+//line README.md:157
 func crashAfter(writes int, commit func(*Logs)) (before, after *Logs) {
 	before = &Logs{entries: map[string][]string{}, writesLeft: writes}
 	before.Write("coordinator", "open")
@@ -185,7 +185,7 @@ func crashAfter(writes int, commit func(*Logs)) (before, after *Logs) {
 	return before, after
 }
 
-//line README.md:165
+//line README.md:169
 func show(before, after *Logs) {
 	for _, log := range []string{"coordinator", "alerts", "offsets"} {
 		old, all := before.entries[log], after.entries[log]
@@ -194,25 +194,25 @@ func show(before, after *Logs) {
 	fmt.Println("committed:  ", after.Committed())
 }
 
-//line README.md:173
+//line README.md:177
 func markersOnly(l *Logs) { finish(l, "COMMIT") }
 
 func cell04() {
-//line README.md:176
+//line README.md:180
 	show(crashAfter(4, markersOnly)) // write 4 is the first marker
 }
 
-//line README.md:176
+//line README.md:180
 func TestTwoPartitions(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:200
+//line README.md:208
 func decideFirst(l *Logs) {
 	l.Write("coordinator", "decided")
 	finish(l, "COMMIT")
 }
 
 func cell05() {
-//line README.md:206
+//line README.md:214
 	show(crashAfter(5, decideFirst))
 	fmt.Println()
 	for writes := 1; writes <= 7; writes++ {
@@ -221,10 +221,10 @@ func cell05() {
 	}
 }
 
-//line README.md:206
+//line README.md:214
 func TestOneWriteDecides(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:264
+//line README.md:276
 func TestL18_ATransactionCountsWhollyOrNotAtAll(t *testing.T) {
 	for writes := 1; writes <= 7; writes++ {
 		_, after := crashAfter(writes, decideFirst)
@@ -235,10 +235,10 @@ func TestL18_ATransactionCountsWhollyOrNotAtAll(t *testing.T) {
 	require.Len(t, after.Committed(), 1, "control: without the stored decision half of it counts")
 }
 
-//line README.md:297
+//line README.md:309
 var ctx = context.Background()
 
-//line README.md:299
+//line README.md:311
 func transactional(c *kafkatest.Cluster, crash bool) {
 	session := lab.Must(kgo.NewGroupTransactSession(options(c,
 		kgo.ConsumerGroup("alerter"), kgo.ConsumeTopics("flights"), kgo.TransactionalID("alerter"),
@@ -270,7 +270,7 @@ func transactional(c *kafkatest.Cluster, crash bool) {
 
 // poll waits for the next records. It survives a lost group session, as after a broker restart.
 //
-//line README.md:328
+//line README.md:340
 func poll(client *kgo.Client) []*kgo.Record {
 	for {
 		fetches := client.PollFetches(ctx)
@@ -288,14 +288,14 @@ func poll(client *kgo.Client) []*kgo.Record {
 	}
 }
 
-//line README.md:346
+//line README.md:358
 func options(c *kafkatest.Cluster, more ...kgo.Opt) []kgo.Opt {
 	return append(more, kgo.SeedBrokers(c.Addrs()...), kgo.DefaultProduceTopic("alerts"),
 		kgo.MetadataMinAge(50*time.Millisecond))
 }
 
 func cell08() {
-//line README.md:358
+//line README.md:370
 	setup.WithTB(func(t testing.TB) { // gives a cell the t that kafkatest needs
 		c := start(t)
 		c.Produce("flights", "DTW", "ATL")
@@ -306,10 +306,10 @@ func cell08() {
 	})
 }
 
-//line README.md:358
+//line README.md:370
 func TestProcessedTwice(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:400
+//line README.md:416
 func begin(t testing.TB, c *kafkatest.Cluster, id, value string) *kgo.Client {
 	client := lab.Must(kgo.NewClient(options(c, kgo.TransactionalID(id))...))
 	t.Cleanup(client.Close)
@@ -319,7 +319,7 @@ func begin(t testing.TB, c *kafkatest.Cluster, id, value string) *kgo.Client {
 }
 
 func cell09() {
-//line README.md:409
+//line README.md:425
 	setup.WithTB(func(t testing.TB) {
 		c := start(t)
 		zombie := begin(t, c, "tracker", "DTW")
@@ -332,7 +332,7 @@ func cell09() {
 	})
 }
 
-//line README.md:409
+//line README.md:425
 func TestZombiesAndAbortedInput(t *testing.T) { cell.Run(t, 9) }
 
 // For a batch f:
@@ -342,20 +342,20 @@ func TestZombiesAndAbortedInput(t *testing.T) { cell.Run(t, 9) }
 //	f.Marker() (m record.Marker, ok bool)   ok if it is a marker; m.Commit is false for an abort
 //	lab.Texts(lab.Must(f.Records()))        its values
 //
-//line README.md:444
+//line README.md:464
 func committed(batches []record.Frame) []string {
 	panic(lab.YourTurn("write committed"))
 }
 
 func cell10() {
-//line README.md:455
+//line README.md:475
 	lab.Grade(func() error { return grade.ReadCommitted(committed) })
 }
 
-//line README.md:455
+//line README.md:475
 func TestExerciseReadCommitted(t *testing.T) { cell.Run(t, 10) }
 
-//line README.md:507
+//line README.md:527
 func skipOpen(batches []record.Frame) []string {
 	var values []string
 	commits := map[int64]bool{} // each producer's next marker
@@ -370,7 +370,7 @@ func skipOpen(batches []record.Frame) []string {
 }
 
 func cell11() {
-//line README.md:521
+//line README.md:541
 	setup.WithTB(func(t testing.TB) {
 		c := start(t)
 		lab.Check(begin(t, c, "a", "DTW").EndTransaction(ctx, kgo.TryAbort))
@@ -391,10 +391,10 @@ func cell11() {
 	})
 }
 
-//line README.md:521
+//line README.md:541
 func TestYourCodeOnTheRealLog(t *testing.T) { cell.Run(t, 11) }
 
-//line README.md:475
+//line README.md:495
 func committedAnswer(batches []record.Frame) []string {
 	var values []string
 	commits := map[int64]bool{} // each producer's next marker
@@ -411,7 +411,7 @@ func committedAnswer(batches []record.Frame) []string {
 	return values
 }
 
-//line README.md:135
+//line README.md:139
 func takeOverChange1(l *Logs) {
 	switch own := l.entries["coordinator"]; own[len(own)-1] {
 	case "open": // the producer may not have written everything
@@ -421,7 +421,7 @@ func takeOverChange1(l *Logs) {
 	}
 }
 
-//line README.md:153
+//line README.md:157
 func crashAfterChange1(writes int, commit func(*Logs)) (before, after *Logs) {
 	before = &Logs{entries: map[string][]string{}, writesLeft: writes}
 	before.Write("coordinator", "open")
@@ -434,7 +434,7 @@ func crashAfterChange1(writes int, commit func(*Logs)) (before, after *Logs) {
 	return before, after
 }
 
-//line README.md:205
+//line README.md:213
 func cellBodyChange1() {
 	show(crashAfterChange1(5, decideFirst))
 	fmt.Println()
@@ -444,10 +444,10 @@ func cellBodyChange1() {
 	}
 }
 
-//line README.md:242
+//line README.md:254
 func TestChange1(t *testing.T) { cell.Run(t, 12) }
 
-//line README.md:520
+//line README.md:540
 func cellBodyChange2() {
 	setup.WithTB(func(t testing.TB) {
 		c := start(t)
@@ -469,13 +469,13 @@ func cellBodyChange2() {
 	})
 }
 
-//line README.md:547
+//line README.md:571
 func TestChange2(t *testing.T) { cell.Run(t, 13) }
 
-//line README.md:442
+//line README.md:462
 func cellBodyChange3() {
 	lab.Grade(func() error { return grade.ReadCommitted(committedAnswer) })
 }
 
-//line README.md:442
+//line README.md:462
 func TestChange3(t *testing.T) { cell.Run(t, 14) }

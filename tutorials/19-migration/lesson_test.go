@@ -26,16 +26,16 @@ import (
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
 		{Number: 2, Body: cell02, Source: "README.md:97", Want: "the program resumes with flight 1100, at offset 800"},
-		{Number: 3, Body: cell03, Source: "README.md:137", Want: `source offsets: [0 1 2 3 4 5 6 7 8 9 22 23 24 25 26 27 28 29 30 31]
+		{Number: 3, Body: cell03, Source: "README.md:141", Want: `source offsets: [0 1 2 3 4 5 6 7 8 9 22 23 24 25 26 27 28 29 30 31]
 target offsets: 0 to 19
 25 becomes 25`},
-		{Number: 4, Body: cell04, Source: "README.md:170", Want: "NOT STARTED: write translate"},
-		{Number: 5, Body: cell05, Source: "README.md:203", Want: "NOT STARTED: write translate, then run this cell again"},
-		{Number: 7, Body: cell07, Source: "README.md:283", Want: `copied 1700 records; committed offset 800 became 500
+		{Number: 4, Body: cell04, Source: "README.md:178", Want: "NOT STARTED: write translate"},
+		{Number: 5, Body: cell05, Source: "README.md:211", Want: "NOT STARTED: write translate, then run this cell again"},
+		{Number: 7, Body: cell07, Source: "README.md:291", Want: `copied 1700 records; committed offset 800 became 500
 copied 2 records; committed offset 900 became 600
 the program resumes with flight 900`},
-		{Number: 9, Changes: 5, Fails: false, Body: cellBodyChange1, Source: "README.md:210", Want: "the program resumes with flight 800, at offset 500"},
-		{Number: 10, Changes: 4, Fails: false, Body: cellBodyChange2, Source: "README.md:163", Want: "PASSED"},
+		{Number: 9, Changes: 5, Fails: false, Body: cellBodyChange1, Source: "README.md:218", Want: "the program resumes with flight 800, at offset 500"},
+		{Number: 10, Changes: 4, Fails: false, Body: cellBodyChange2, Source: "README.md:171", Want: "PASSED"},
 	})
 }
 
@@ -123,10 +123,10 @@ func cell02() {
 //line README.md:97
 func TestCopyEverything(t *testing.T) { cell.Run(t, 2) }
 
-//line README.md:127
+//line README.md:131
 func subtractStart(source []int64, committed int64) int64 { return committed - source[0] }
 
-//line README.md:129
+//line README.md:133
 func kafkaOffsets() []int64 {
 	source := lab.Must(opener.OpenForeign(foreign.Kafka, setup.KafkaData("19-kafka"), foreign.Options{}))
 	defer source.Close()
@@ -135,38 +135,38 @@ func kafkaOffsets() []int64 {
 }
 
 func cell03() {
-//line README.md:137
+//line README.md:141
 	offsets := kafkaOffsets()
 	fmt.Println("source offsets:", offsets)
 	fmt.Println("target offsets: 0 to", len(offsets)-1)
 	fmt.Println("25 becomes", subtractStart(offsets, 25))
 }
 
-//line README.md:137
+//line README.md:141
 func TestSubtractTheStart(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:165
+//line README.md:173
 func translate(source []int64, committed int64) int64 {
 	panic(lab.YourTurn("write translate"))
 }
 
 func cell04() {
-//line README.md:170
+//line README.md:178
 	lab.Grade(func() error { return grade.Translation(translate) })
 }
 
-//line README.md:170
+//line README.md:178
 func TestExerciseTranslateAnOffset(t *testing.T) { cell.Run(t, 4) }
 
 func cell05() {
-//line README.md:203
+//line README.md:211
 	plug.Run(func() { fmt.Println("the program resumes with", migrate(translate)) })
 }
 
-//line README.md:203
+//line README.md:211
 func TestExerciseTranslateAnOffset2(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:233
+//line README.md:241
 func countRead(source []int64, committed int64) (read int64) {
 	for _, offset := range source {
 		if offset < committed {
@@ -176,7 +176,7 @@ func countRead(source []int64, committed int64) (read int64) {
 	return read
 }
 
-//line README.md:244
+//line README.md:252
 func TestL19_CountingFindsTheSameRecord(t *testing.T) {
 	require.Equal(t, "flight 800, at offset 500", migrate(countRead))
 	require.Equal(t, "flight 1100, at offset 800", migrate(sameNumber), "control: 300 are skipped")
@@ -186,10 +186,10 @@ func TestL19_CountingFindsTheSameRecord(t *testing.T) {
 	require.Greater(t, subtractStart(offsets, 25), int64(len(offsets)), "control: it is beyond the end")
 }
 
-//line README.md:269
+//line README.md:277
 var kafkaAddress = os.Getenv("LOGBOOK_TEST_KAFKA")
 
-//line README.md:271
+//line README.md:279
 func copyTwice(source, target *opener.Log) []mirror.Report {
 	first := lab.Must(mirror.Copy(ctx, source.Client, target.Client, mirror.Options{}))
 
@@ -202,7 +202,7 @@ func copyTwice(source, target *opener.Log) []mirror.Report {
 }
 
 func cell07() {
-//line README.md:283
+//line README.md:291
 	if kafkaAddress == "" {
 		lab.StartBroker("19-migration")
 		defer lab.StopBroker("19-migration")
@@ -224,10 +224,10 @@ func cell07() {
 	lab.Check(target.DeleteTopic(ctx, name))
 }
 
-//line README.md:283
+//line README.md:291
 func TestTheRealMove(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:320
+//line README.md:332
 func TestL19_ASecondCopyResumes(t *testing.T) {
 	source := openSource()
 	defer source.Close()
@@ -241,23 +241,23 @@ func TestL19_ASecondCopyResumes(t *testing.T) {
 	require.Equal(t, "flight 900", string(process(target, 1)[0].Value))
 }
 
-//line README.md:190
+//line README.md:198
 func translateAnswer(source []int64, committed int64) int64 {
 	return int64(sort.Search(len(source), func(i int) bool { return source[i] >= committed }))
 }
 
-//line README.md:202
+//line README.md:210
 func cellBodyChange1() {
 	plug.Run(func() { fmt.Println("the program resumes with", migrate(translateAnswer)) })
 }
 
-//line README.md:210
+//line README.md:218
 func TestChange1(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:163
+//line README.md:171
 func cellBodyChange2() {
 	lab.Grade(func() error { return grade.Translation(translateAnswer) })
 }
 
-//line README.md:163
+//line README.md:171
 func TestChange2(t *testing.T) { cell.Run(t, 10) }

@@ -26,26 +26,26 @@ func TestMain(m *testing.M) {
 		{Number: 2, Body: cell02, Source: "README.md:72", Want: `before: [0:DTW=A1 1:HNL=B2 2:LAS=C3 3:DTW=A4 4:LAS=C5 5:DTW=A6 6:LAS=C7]
 after:  [1:HNL=B2 4:LAS=C5 5:DTW=A6 6:LAS=C7]
 a read at offset 2 returns offset 4`},
-		{Number: 4, Body: cell04, Source: "README.md:149", Want: `kept for a day:  map[HNL:B2 LAS:C7]
+		{Number: 4, Body: cell04, Source: "README.md:153", Want: `kept for a day:  map[HNL:B2 LAS:C7]
 removed at once: map[DTW:A6 HNL:B2 LAS:C7]`},
-		{Number: 6, Body: cell06, Source: "README.md:192", Want: "NOT STARTED: write compact"},
-		{Number: 7, Body: cell07, Source: "README.md:245", Want: `before: [0:DTW=A1 1:HNL=B2 2:LAS=C3 3:DTW=A4 4:LAS=C5 5:DTW=A6 6:LAS=C7 7:DTW=null 8:HNL=B8]
+		{Number: 6, Body: cell06, Source: "README.md:200", Want: "NOT STARTED: write compact"},
+		{Number: 7, Body: cell07, Source: "README.md:253", Want: `before: [0:DTW=A1 1:HNL=B2 2:LAS=C3 3:DTW=A4 4:LAS=C5 5:DTW=A6 6:LAS=C7 7:DTW=null 8:HNL=B8]
 engine: [1:HNL=B2 6:LAS=C7 7:DTW=null 8:HNL=B8]
 NOT STARTED: write compact, then run this cell again`},
-		{Number: 9, Body: cell09, Source: "README.md:324", Want: `before           [0:DTW=A1 1:HNL=B2]  [2:DTW=A4 3:LAS=C3]  [4:DTW=null]         map[HNL:B2 LAS:C3]
+		{Number: 9, Body: cell09, Source: "README.md:332", Want: `before           [0:DTW=A1 1:HNL=B2]  [2:DTW=A4 3:LAS=C3]  [4:DTW=null]         map[HNL:B2 LAS:C3]
 crash, 1 done    [0:DTW=A1 1:HNL=B2]  [2:DTW=A4 3:LAS=C3]  []                   map[DTW:A4 HNL:B2 LAS:C3]
   cleaned again  [0:DTW=A1 1:HNL=B2]  [2:DTW=A4 3:LAS=C3]  []                   map[DTW:A4 HNL:B2 LAS:C3]
 crash, 2 done    [0:DTW=A1 1:HNL=B2]  [3:LAS=C3]           []                   map[DTW:A1 HNL:B2 LAS:C3]
   cleaned again  [0:DTW=A1 1:HNL=B2]  [3:LAS=C3]           []                   map[DTW:A1 HNL:B2 LAS:C3]
 crash, 3 done    [1:HNL=B2]           [3:LAS=C3]           []                   map[HNL:B2 LAS:C3]
   cleaned again  [1:HNL=B2]           [3:LAS=C3]           []                   map[HNL:B2 LAS:C3]`},
-		{Number: 11, Changes: 9, Fails: false, Body: cellBodyChange1, Source: "README.md:352", Want: `crash, 1 done    [1:HNL=B2]           [2:DTW=A4 3:LAS=C3]  [4:DTW=null]         map[HNL:B2 LAS:C3]
+		{Number: 11, Changes: 9, Fails: false, Body: cellBodyChange1, Source: "README.md:364", Want: `crash, 1 done    [1:HNL=B2]           [2:DTW=A4 3:LAS=C3]  [4:DTW=null]         map[HNL:B2 LAS:C3]
 crash, 2 done    [1:HNL=B2]           [3:LAS=C3]           [4:DTW=null]         map[HNL:B2 LAS:C3]`},
-		{Number: 12, Changes: 9, Fails: false, Body: cellBodyChange2, Source: "README.md:378", Want: "crash, 3 done    [0:DTW=A1 1:HNL=B2]  [2:DTW=A4 3:LAS=C3]  []                   map[DTW:A4 HNL:B2 LAS:C3]"},
-		{Number: 13, Changes: 7, Fails: false, Body: cellBodyChange3, Source: "README.md:264", Want: `before: [0:DTW=A1 1:HNL=B2 2:LAS=C3 3:DTW=A4 4:LAS=C5 5:DTW=A6 6:LAS=C7 7:DTW=null 8:HNL=B8]
+		{Number: 12, Changes: 9, Fails: false, Body: cellBodyChange2, Source: "README.md:390", Want: "crash, 3 done    [0:DTW=A1 1:HNL=B2]  [2:DTW=A4 3:LAS=C3]  []                   map[DTW:A4 HNL:B2 LAS:C3]"},
+		{Number: 13, Changes: 7, Fails: false, Body: cellBodyChange3, Source: "README.md:272", Want: `before: [0:DTW=A1 1:HNL=B2 2:LAS=C3 3:DTW=A4 4:LAS=C5 5:DTW=A6 6:LAS=C7 7:DTW=null 8:HNL=B8]
 engine: [1:HNL=B2 6:LAS=C7 7:DTW=null 8:HNL=B8]
 yours:  [1:HNL=B2 6:LAS=C7 7:DTW=null 8:HNL=B8]`},
-		{Number: 14, Changes: 6, Fails: false, Body: cellBodyChange4, Source: "README.md:183", Want: "PASSED"},
+		{Number: 14, Changes: 6, Fails: false, Body: cellBodyChange4, Source: "README.md:191", Want: "PASSED"},
 	})
 }
 
@@ -107,10 +107,10 @@ func cell02() {
 //line README.md:72
 func TestTheLatestRecordOfEachKey(t *testing.T) { cell.Run(t, 2) }
 
-//line README.md:103
+//line README.md:107
 type Table map[string]string
 
-//line README.md:105
+//line README.md:109
 func replay(table Table, records []record.Record) Table {
 	for _, r := range records {
 		if r.Value == nil {
@@ -122,7 +122,7 @@ func replay(table Table, records []record.Record) Table {
 	return table
 }
 
-//line README.md:118
+//line README.md:122
 func TestL20_CompactionPreservesTheTable(t *testing.T) {
 	log := gates()
 	want := replay(Table{}, read(log, 0))
@@ -133,7 +133,7 @@ func TestL20_CompactionPreservesTheTable(t *testing.T) {
 	require.Equal(t, want, replay(Table{}, read(log, 0)))
 }
 
-//line README.md:136
+//line README.md:140
 func catchUp(keepTombstones time.Duration) Table {
 	log := gates()
 	table := replay(Table{}, read(log, 0))
@@ -147,15 +147,15 @@ func catchUp(keepTombstones time.Duration) Table {
 }
 
 func cell04() {
-//line README.md:149
+//line README.md:153
 	fmt.Println("kept for a day: ", catchUp(24*time.Hour))
 	fmt.Println("removed at once:", catchUp(0))
 }
 
-//line README.md:149
+//line README.md:153
 func TestDeletingAKey(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:170
+//line README.md:178
 func TestL20_ATombstoneReachesALaggingConsumer(t *testing.T) {
 	require.NotContains(t, catchUp(24*time.Hour), "DTW")
 	require.Contains(t, catchUp(0), "DTW", "control: an expired tombstone is missed")
@@ -164,21 +164,21 @@ func TestL20_ATombstoneReachesALaggingConsumer(t *testing.T) {
 // A record.Record has the fields Offset int64, Key []byte and Value []byte.
 // Offsets ascend, and may have gaps.
 //
-//line README.md:185
+//line README.md:193
 func compact(records []record.Record, active int64) []record.Record {
 	panic(lab.YourTurn("write compact"))
 }
 
 func cell06() {
-//line README.md:192
+//line README.md:200
 	lab.Grade(func() error { return grade.Compaction(compact) })
 }
 
-//line README.md:192
+//line README.md:200
 func TestExerciseCompactASlice(t *testing.T) { cell.Run(t, 6) }
 
 func cell07() {
-//line README.md:245
+//line README.md:253
 	log := gates()
 	lab.Must(log.Append(parse("DTW=null")...))
 	lab.Must(log.Roll(0))
@@ -192,24 +192,24 @@ func cell07() {
 	plug.Run(func() { fmt.Println("yours: ", format(compact(before, active))) })
 }
 
-//line README.md:245
+//line README.md:253
 func TestYourCodeBesideTheEngine(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:287
+//line README.md:295
 type Segments [][]record.Record
 
-//line README.md:289
+//line README.md:297
 func history() Segments {
 	records := parse("DTW=A1 HNL=B2 DTW=A4 LAS=C3 DTW=null")
 	return Segments{records[:2], records[2:4], records[4:]}
 }
 
-//line README.md:294
+//line README.md:302
 func (s Segments) Table() Table { return replay(Table{}, slices.Concat(s...)) }
 
 // clean rewrites the listed segments, in that order. A crash is a list that ends early.
 //
-//line README.md:296
+//line README.md:304
 func clean(disk Segments, order []int) Segments {
 	table := disk.Table() // in memory, so a crash loses it
 	for _, i := range order {
@@ -224,7 +224,7 @@ func clean(disk Segments, order []int) Segments {
 	return disk
 }
 
-//line README.md:311
+//line README.md:319
 func show(label string, disk Segments) {
 	fmt.Printf("%-17s", label)
 	for _, segment := range disk {
@@ -234,7 +234,7 @@ func show(label string, disk Segments) {
 }
 
 func cell09() {
-//line README.md:324
+//line README.md:332
 	order := []int{2, 1, 0}
 	show("before", history())
 	for n := 1; n <= len(order); n++ {
@@ -244,12 +244,12 @@ func cell09() {
 	}
 }
 
-//line README.md:324
+//line README.md:332
 func TestTheKeyThatCameBack(t *testing.T) { cell.Run(t, 9) }
 
 // powerFailures returns each log that recovery finds, with its table.
 //
-//line README.md:409
+//line README.md:421
 func powerFailures() map[string]Table {
 	disk := vfs.NewMem()
 	log := open(disk)
@@ -270,7 +270,7 @@ func powerFailures() map[string]Table {
 	return found
 }
 
-//line README.md:432
+//line README.md:444
 func TestL20_ADeletedKeyStaysDeletedAfterEveryPowerFailure(t *testing.T) {
 	found := powerFailures()
 	require.Contains(t, found, "[1:HNL=B2 3:LAS=C3]", "the compaction must finish")
@@ -283,7 +283,7 @@ func TestL20_ADeletedKeyStaysDeletedAfterEveryPowerFailure(t *testing.T) {
 		"control: in the model, newest first brings the key back")
 }
 
-//line README.md:217
+//line README.md:225
 func compactAnswer(records []record.Record, active int64) []record.Record {
 	last := map[string]int64{}
 	for _, r := range records {
@@ -301,7 +301,7 @@ func compactAnswer(records []record.Record, active int64) []record.Record {
 	return left
 }
 
-//line README.md:323
+//line README.md:331
 func cellBodyChange1() {
 	order := []int{0, 1, 2}
 	show("before", history())
@@ -312,10 +312,10 @@ func cellBodyChange1() {
 	}
 }
 
-//line README.md:352
+//line README.md:364
 func TestChange1(t *testing.T) { cell.Run(t, 11) }
 
-//line README.md:297
+//line README.md:305
 func cleanChange2(disk Segments, order []int) Segments {
 	table := disk.Table() // in memory, so a crash loses it
 	for _, i := range order {
@@ -332,7 +332,7 @@ func cleanChange2(disk Segments, order []int) Segments {
 	return disk
 }
 
-//line README.md:323
+//line README.md:331
 func cellBodyChange2() {
 	order := []int{2, 1, 0}
 	show("before", history())
@@ -343,10 +343,10 @@ func cellBodyChange2() {
 	}
 }
 
-//line README.md:378
+//line README.md:390
 func TestChange2(t *testing.T) { cell.Run(t, 12) }
 
-//line README.md:244
+//line README.md:252
 func cellBodyChange3() {
 	log := gates()
 	lab.Must(log.Append(parse("DTW=null")...))
@@ -361,13 +361,13 @@ func cellBodyChange3() {
 	plug.Run(func() { fmt.Println("yours: ", format(compactAnswer(before, active))) })
 }
 
-//line README.md:264
+//line README.md:272
 func TestChange3(t *testing.T) { cell.Run(t, 13) }
 
-//line README.md:183
+//line README.md:191
 func cellBodyChange4() {
 	lab.Grade(func() error { return grade.Compaction(compactAnswer) })
 }
 
-//line README.md:183
+//line README.md:191
 func TestChange4(t *testing.T) { cell.Run(t, 14) }

@@ -29,34 +29,34 @@ JFK-MIA acknowledged at offset 3
   broker 1  leader    active=true   [DTW-ATL ORD-LGA SEA-SFO JFK-MIA]
   broker 2  follower  active=true   [DTW-ATL ORD-LGA SEA-SFO JFK-MIA]
   broker 3  follower  active=true   [DTW-ATL ORD-LGA SEA-SFO JFK-MIA]`},
-		{Number: 3, Body: cell03, Source: "README.md:165", Want: `before the failover: failed: the leader is down
+		{Number: 3, Body: cell03, Source: "README.md:169", Want: `before the failover: failed: the leader is down
 after the failover: acknowledged at offset 1
   broker 1  down      active=false  [DTW-ATL BOS-DCA]
   broker 2  leader    active=true   [DTW-ATL LAX-SJC]
   broker 3  follower  active=true   [DTW-ATL LAX-SJC]`},
-		{Number: 4, Body: cell04, Source: "README.md:232", Want: `  broker 1  leader    active=true   [DTW-ATL BOS-DCA]
+		{Number: 4, Body: cell04, Source: "README.md:240", Want: `  broker 1  leader    active=true   [DTW-ATL BOS-DCA]
   broker 2  down      active=false  [DTW-ATL LAX-SJC]
   broker 3  follower  active=true   [DTW-ATL LAX-SJC]`},
-		{Number: 5, Body: cell05, Source: "README.md:274", Want: "NOT STARTED: write commonPrefix"},
-		{Number: 6, Body: cell06, Source: "README.md:327", Want: `  broker 1  leader    active=true   [DTW-ATL LAX-SJC]
+		{Number: 5, Body: cell05, Source: "README.md:286", Want: "NOT STARTED: write commonPrefix"},
+		{Number: 6, Body: cell06, Source: "README.md:339", Want: `  broker 1  leader    active=true   [DTW-ATL LAX-SJC]
   broker 2  down      active=false  [DTW-ATL LAX-SJC]
   broker 3  follower  active=true   [DTW-ATL LAX-SJC]`},
-		{Number: 7, Body: cell07, Source: "README.md:394", Want: `lag of broker 1: 0
+		{Number: 7, Body: cell07, Source: "README.md:410", Want: `lag of broker 1: 0
 CatchUp: node: flights/0: replica: the log of broker 1 diverges from leader 2 at offset 1: the batch digests differ; nothing was changed; run logbook recover
 replicas of flights/0
 broker 1  follower, not in sync  0:DTW-ATL  1:BOS-DCA  diverged at 1
 broker 2  leader                 0:DTW-ATL  1:LAX-SJC (epoch 1)
 broker 3  follower               0:DTW-ATL  1:LAX-SJC (epoch 1)
 high watermark 2`},
-		{Number: 8, Body: cell08, Source: "README.md:435", Want: "NOT STARTED: write commonPrefix, then run this cell again"},
-		{Number: 9, Body: cell09, Source: "README.md:467", Want: `replicas of flights/0
+		{Number: 8, Body: cell08, Source: "README.md:455", Want: "NOT STARTED: write commonPrefix, then run this cell again"},
+		{Number: 9, Body: cell09, Source: "README.md:487", Want: `replicas of flights/0
 broker 1  follower  0:DTW-ATL  1:LAX-SJC (epoch 1)
 broker 2  leader    0:DTW-ATL  1:LAX-SJC (epoch 1)
 broker 3  follower  0:DTW-ATL  1:LAX-SJC (epoch 1)
 high watermark 2`},
-		{Number: 11, Changes: 3, Fails: false, Body: cellBodyChange1, Source: "README.md:189", Want: "after the failover: failed: not stored on brokers [1]"},
-		{Number: 12, Changes: 8, Fails: false, Body: cellBodyChange2, Source: "README.md:447", Want: "broker 1 must truncate its log at offset 1"},
-		{Number: 13, Changes: 5, Fails: false, Body: cellBodyChange3, Source: "README.md:259", Want: "PASSED"},
+		{Number: 11, Changes: 3, Fails: false, Body: cellBodyChange1, Source: "README.md:197", Want: "after the failover: failed: not stored on brokers [1]"},
+		{Number: 12, Changes: 8, Fails: false, Body: cellBodyChange2, Source: "README.md:467", Want: "broker 1 must truncate its log at offset 1"},
+		{Number: 13, Changes: 5, Fails: false, Body: cellBodyChange3, Source: "README.md:271", Want: "PASSED"},
 	})
 }
 
@@ -148,7 +148,7 @@ func cell02() {
 //line README.md:89
 func TestAFollowerRestarts(t *testing.T) { cell.Run(t, 2) }
 
-//line README.md:135
+//line README.md:139
 func (c *Cluster) Failover() error {
 	if !c.Leader.Down {
 		return errors.New("the leader is still running")
@@ -171,7 +171,7 @@ func (c *Cluster) Failover() error {
 	return nil
 }
 
-//line README.md:157
+//line README.md:161
 func leaderDies() (c *Cluster, old *Replica) {
 	c, old, _, _ = newCluster()
 	old.Log = append(old.Log, "BOS-DCA")
@@ -180,7 +180,7 @@ func leaderDies() (c *Cluster, old *Replica) {
 }
 
 func cell03() {
-//line README.md:165
+//line README.md:169
 	c, _ := leaderDies()
 	fmt.Println("before the failover:", c.Send("LAX-SJC"))
 	lab.Check(c.Failover())
@@ -188,16 +188,16 @@ func cell03() {
 	c.Show()
 }
 
-//line README.md:165
+//line README.md:169
 func TestTheLeaderDies(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:213
+//line README.md:221
 func catchUpAndActivate(c *Cluster, r *Replica) {
 	c.CatchUp(r)
 	r.Active = true
 }
 
-//line README.md:218
+//line README.md:226
 func oldLeaderReturns(rejoin func(*Cluster, *Replica)) *Cluster {
 	c, old := leaderDies()
 	lab.Check(c.Failover())
@@ -212,11 +212,11 @@ func oldLeaderReturns(rejoin func(*Cluster, *Replica)) *Cluster {
 }
 
 func cell04() {
-//line README.md:232
+//line README.md:240
 	oldLeaderReturns(catchUpAndActivate).Show()
 }
 
-//line README.md:232
+//line README.md:240
 func TestTheOldLeaderReturns(t *testing.T) { cell.Run(t, 4) }
 
 // A commitlog.FrameDigest has these fields, among others:
@@ -225,20 +225,20 @@ func TestTheOldLeaderReturns(t *testing.T) { cell.Run(t, 4) }
 //	NextOffset int64  // the offset after its last record
 //	Hash       uint64
 //
-//line README.md:264
+//line README.md:276
 func commonPrefix(a, b []commitlog.FrameDigest) int64 {
 	panic(lab.YourTurn("write commonPrefix"))
 }
 
 func cell05() {
-//line README.md:274
+//line README.md:286
 	lab.Grade(func() error { return grade.CommonPrefix(commonPrefix) })
 }
 
-//line README.md:274
+//line README.md:286
 func TestExerciseFindTheDivergence(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:315
+//line README.md:327
 func (c *Cluster) Recover(r *Replica) {
 	same := 0
 	for same < min(len(r.Log), len(c.Leader.Log)) && r.Log[same] == c.Leader.Log[same] {
@@ -251,22 +251,22 @@ func (c *Cluster) Recover(r *Replica) {
 }
 
 func cell06() {
-//line README.md:327
+//line README.md:339
 	oldLeaderReturns((*Cluster).Recover).Show()
 }
 
-//line README.md:327
+//line README.md:339
 func TestFixItCompareThenTruncate(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:358
+//line README.md:374
 var ctx = context.Background()
 
-//line README.md:359
+//line README.md:375
 var flights = cluster.Partition{Topic: "flights", ID: 0}
 
 // open opens a cluster, and starts the given brokers.
 //
-//line README.md:361
+//line README.md:377
 func open(dir string, brokers ...cluster.BrokerID) *cluster.Cluster {
 	c := lab.Must(cluster.Open(dir, cluster.Options{Sequential: true}))
 	for _, id := range brokers {
@@ -275,7 +275,7 @@ func open(dir string, brokers ...cluster.BrokerID) *cluster.Cluster {
 	return c
 }
 
-//line README.md:370
+//line README.md:386
 func send(c *cluster.Cluster, value string) error {
 	_, err := c.Append(ctx, flights, lab.Values(value)...)
 	return err
@@ -283,7 +283,7 @@ func send(c *cluster.Cluster, value string) error {
 
 // diverge returns a cluster whose old leader has just returned with BOS-DCA.
 //
-//line README.md:375
+//line README.md:391
 func diverge(dir string) *cluster.Cluster {
 	const partitions, replicationFactor = 1, 3
 	c := open(dir, 1, 2, 3)
@@ -302,7 +302,7 @@ func diverge(dir string) *cluster.Cluster {
 }
 
 func cell07() {
-//line README.md:394
+//line README.md:410
 	c := diverge(lab.Fresh("21-manual-failover"))
 	defer c.Close()
 	fmt.Println("lag of broker 1:", lab.Must(c.Status(flights)).Replicas[0].Lag)
@@ -310,17 +310,17 @@ func cell07() {
 	lab.ShowReplicas(c, flights)
 }
 
-//line README.md:394
+//line README.md:410
 func TestTheSameFailuresInTheEngine(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:429
+//line README.md:449
 func digests(c *cluster.Cluster, id cluster.BrokerID) []commitlog.FrameDigest {
 	const from, maxBatches = 0, 100
 	return lab.Must(lab.Must(c.Node(id)).FrameDigests(flights, from, maxBatches))
 }
 
 func cell08() {
-//line README.md:435
+//line README.md:455
 	c := diverge(lab.Fresh("21-manual-failover"))
 	defer c.Close()
 	plug.Run(func() {
@@ -329,11 +329,11 @@ func cell08() {
 	})
 }
 
-//line README.md:435
+//line README.md:455
 func TestTheSameFailuresInTheEngine2(t *testing.T) { cell.Run(t, 8) }
 
 func cell09() {
-//line README.md:467
+//line README.md:487
 	dir := lab.Fresh("21-manual-failover")
 	c := diverge(dir)
 	lab.Check(c.Recover(ctx, flights, 1))
@@ -344,10 +344,10 @@ func cell09() {
 	lab.ShowReplicas(c, flights)
 }
 
-//line README.md:467
+//line README.md:487
 func TestTheSameFailuresInTheEngine3(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:509
+//line README.md:533
 func TestL21_ComparingLogsKeepsAcknowledgedRecords(t *testing.T) {
 	c := oldLeaderReturns((*Cluster).Recover)
 	require.Equal(t, 1, c.Leader.ID)
@@ -357,7 +357,7 @@ func TestL21_ComparingLogsKeepsAcknowledgedRecords(t *testing.T) {
 	require.NotContains(t, c.Leader.Log, "LAX-SJC", "control: without the comparison it is lost")
 }
 
-//line README.md:518
+//line README.md:542
 func TestL21_RecoveredReplicaHasTheLeadersBytes(t *testing.T) {
 	c := diverge(t.TempDir())
 	defer c.Close()
@@ -368,7 +368,7 @@ func TestL21_RecoveredReplicaHasTheLeadersBytes(t *testing.T) {
 	require.Equal(t, digests(c, 2), digests(c, 1))
 }
 
-//line README.md:292
+//line README.md:304
 func commonPrefixAnswer(a, b []commitlog.FrameDigest) int64 {
 	same := int64(0)
 	for i := range min(len(a), len(b)) {
@@ -441,7 +441,7 @@ func (c *ClusterChange1) CatchUp(r *Replica) {
 	}
 }
 
-//line README.md:135
+//line README.md:139
 func (c *ClusterChange1) Failover() error {
 	if !c.Leader.Down {
 		return errors.New("the leader is still running")
@@ -464,7 +464,7 @@ func (c *ClusterChange1) Failover() error {
 	return nil
 }
 
-//line README.md:157
+//line README.md:161
 func leaderDiesChange1() (c *ClusterChange1, old *Replica) {
 	c, old, _, _ = newClusterChange1()
 	old.Log = append(old.Log, "BOS-DCA")
@@ -472,7 +472,7 @@ func leaderDiesChange1() (c *ClusterChange1, old *Replica) {
 	return c, old
 }
 
-//line README.md:164
+//line README.md:168
 func cellBodyChange1() {
 	c, _ := leaderDiesChange1()
 	fmt.Println("before the failover:", c.Send("LAX-SJC"))
@@ -481,7 +481,7 @@ func cellBodyChange1() {
 	c.Show()
 }
 
-//line README.md:315
+//line README.md:327
 func (c *ClusterChange1) Recover(r *Replica) {
 	same := 0
 	for same < min(len(r.Log), len(c.Leader.Log)) && r.Log[same] == c.Leader.Log[same] {
@@ -493,10 +493,10 @@ func (c *ClusterChange1) Recover(r *Replica) {
 	r.Active = slices.Equal(r.Log, c.Leader.Log) // verify the copy before relying on it
 }
 
-//line README.md:189
+//line README.md:197
 func TestChange1(t *testing.T) { cell.Run(t, 11) }
 
-//line README.md:434
+//line README.md:454
 func cellBodyChange2() {
 	c := diverge(lab.Fresh("21-manual-failover"))
 	defer c.Close()
@@ -506,13 +506,13 @@ func cellBodyChange2() {
 	})
 }
 
-//line README.md:447
+//line README.md:467
 func TestChange2(t *testing.T) { cell.Run(t, 12) }
 
-//line README.md:259
+//line README.md:271
 func cellBodyChange3() {
 	lab.Grade(func() error { return grade.CommonPrefix(commonPrefixAnswer) })
 }
 
-//line README.md:259
+//line README.md:271
 func TestChange3(t *testing.T) { cell.Run(t, 13) }

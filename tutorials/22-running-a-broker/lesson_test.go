@@ -32,26 +32,26 @@ logbook: server: invalid settings: LOGBOOK_HOST is "two words", it must be an IP
 LOGBOOK_LOG_LEVEL is "loud", it must be debug, info, warning, error or critical
 LOGBOOK_PARTITIONS is "0", it must be a number from 1 to 10000
   run the command with --help for usage`},
-		{Number: 3, Body: cell03, Source: "README.md:146", Want: `{…"service":"tower"…}
+		{Number: 3, Body: cell03, Source: "README.md:150", Want: `{…"service":"tower"…}
 {"status":"ok","service":"tower"}
 logbook_offline_partitions 0
 /docs: 200`},
-		{Number: 4, Body: cell04, Source: "README.md:198", Want: `/api/health: 200 {"status":"degraded",…}
+		{Number: 4, Body: cell04, Source: "README.md:202", Want: `/api/health: 200 {"status":"degraded",…}
 /api/ready: 503 {"status":"degraded",…}`},
-		{Number: 6, Body: cell06, Source: "README.md:260", Want: `LOGBOOK_PEERS: 1=broker-1:9400,2=broker-2:9400,3=broker-3:9400
+		{Number: 6, Body: cell06, Source: "README.md:268", Want: `LOGBOOK_PEERS: 1=broker-1:9400,2=broker-2:9400,3=broker-3:9400
 skipped: set useDocker to true`},
-		{Number: 7, Body: cell07, Source: "README.md:314", Want: "… flights are left"},
-		{Number: 9, Body: cell09, Source: "README.md:366", Want: "NOT STARTED: write safeToStop"},
-		{Number: 10, Body: cell10, Source: "README.md:434", Want: "NOT STARTED: write safeToStop, then run this cell again"},
-		{Number: 11, Changes: 1, Fails: false, Body: cellBodyChange1, Source: "README.md:64", Want: "settings rejected: false"},
-		{Number: 12, Changes: 10, Fails: false, Body: cellBodyChange2, Source: "README.md:466", Want: `ISR [1 2], stop broker 1: you say safe=true; the write succeeds: false
+		{Number: 7, Body: cell07, Source: "README.md:322", Want: "… flights are left"},
+		{Number: 9, Body: cell09, Source: "README.md:378", Want: "NOT STARTED: write safeToStop"},
+		{Number: 10, Body: cell10, Source: "README.md:446", Want: "NOT STARTED: write safeToStop, then run this cell again"},
+		{Number: 11, Changes: 1, Fails: false, Body: cellBodyChange1, Source: "README.md:68", Want: "settings rejected: false"},
+		{Number: 12, Changes: 10, Fails: false, Body: cellBodyChange2, Source: "README.md:478", Want: `ISR [1 2], stop broker 1: you say safe=true; the write succeeds: false
 ISR [1 2], stop broker 4: you say safe=true; the write succeeds: true`},
-		{Number: 13, Changes: 10, Fails: false, Body: cellBodyChange3, Source: "README.md:448", Want: `ISR [1 2], stop broker 1: you say safe=false; the write succeeds: false
+		{Number: 13, Changes: 10, Fails: false, Body: cellBodyChange3, Source: "README.md:460", Want: `ISR [1 2], stop broker 1: you say safe=false; the write succeeds: false
 ISR [1 2], stop broker 2: you say safe=false; the write succeeds: false
 ISR [1 2], stop broker 3: you say safe=true; the write succeeds: true
 ISR [1 2], stop broker 4: you say safe=true; the write succeeds: true
 ISR [1 2], stop broker 5: you say safe=true; the write succeeds: true`},
-		{Number: 14, Changes: 9, Fails: false, Body: cellBodyChange4, Source: "README.md:358", Want: "PASSED"},
+		{Number: 14, Changes: 9, Fails: false, Body: cellBodyChange4, Source: "README.md:370", Want: "PASSED"},
 	})
 }
 
@@ -86,7 +86,7 @@ func cell01() {
 //line README.md:43
 func TestConfiguration(t *testing.T) { cell.Run(t, 1) }
 
-//line README.md:92
+//line README.md:96
 func TestL22_EveryInvalidSettingIsReported(t *testing.T) {
 	code, out := serveBriefly(mistakes)
 	require.Equal(t, 2, code)
@@ -97,7 +97,7 @@ func TestL22_EveryInvalidSettingIsReported(t *testing.T) {
 	require.NotContains(t, out, "invalid settings", "control: the example is valid")
 }
 
-//line README.md:115
+//line README.md:119
 func waitUntil(what string, done func() bool) {
 	for deadline := time.Now().Add(time.Minute); !done(); time.Sleep(50 * time.Millisecond) {
 		if time.Now().After(deadline) {
@@ -108,7 +108,7 @@ func waitUntil(what string, done func() bool) {
 
 // logged waits until a broker's log matches a pattern, and returns the match.
 //
-//line README.md:123
+//line README.md:127
 func logged(broker, pattern string) (match string) {
 	waitUntil("the log has "+pattern, func() bool {
 		match = regexp.MustCompile(pattern).FindString(string(lab.Must(os.ReadFile(lab.Dir(broker) + "/broker.log"))))
@@ -117,14 +117,14 @@ func logged(broker, pattern string) (match string) {
 	return match
 }
 
-//line README.md:132
+//line README.md:136
 func get(broker, path string) (status int, body string) {
 	response := lab.Must(http.Get(logged(broker, `http://[\d.]+:\d+`) + path))
 	defer response.Body.Close()
 	return response.StatusCode, string(lab.Must(io.ReadAll(response.Body)))
 }
 
-//line README.md:138
+//line README.md:142
 func waitForStatus(broker, path string, want int) {
 	waitUntil(fmt.Sprint(path, " returns ", want), func() bool {
 		status, _ := get(broker, path)
@@ -133,7 +133,7 @@ func waitForStatus(broker, path string, want int) {
 }
 
 func cell03() {
-//line README.md:146
+//line README.md:150
 	lab.StartBroker("22-one", "--app-name", "tower", "--log-format", "json") // runs logbook serve in the background
 	defer lab.StopBroker("22-one")
 	waitForStatus("22-one", "/api/ready", 200)
@@ -146,10 +146,10 @@ func cell03() {
 	fmt.Println("/docs:", status)
 }
 
-//line README.md:146
+//line README.md:150
 func TestLogsHealthAndMetrics(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:186
+//line README.md:190
 func loseQuorum(t testing.TB) (survivor string) {
 	lab.StartBrokers("22-three", 3) // each with its own --broker-id, and the same --peers
 	survivor = lab.OneOf("22-three", 1)
@@ -162,7 +162,7 @@ func loseQuorum(t testing.TB) (survivor string) {
 }
 
 func cell04() {
-//line README.md:198
+//line README.md:202
 	setup.WithTB(func(t testing.TB) {
 		survivor := loseQuorum(t)
 		for _, path := range []string{"/api/health", "/api/ready"} {
@@ -172,10 +172,10 @@ func cell04() {
 	})
 }
 
-//line README.md:198
+//line README.md:202
 func TestLivenessAndReadiness(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:233
+//line README.md:241
 func TestL22_WithoutAQuorumABrokerIsAliveButNotReady(t *testing.T) {
 	survivor := loseQuorum(t) // control: it was ready with a quorum
 	status, _ := get(survivor, "/api/health")
@@ -188,10 +188,10 @@ func TestL22_WithoutAQuorumABrokerIsAliveButNotReady(t *testing.T) {
 	require.NotRegexp(t, `(src|href)="(https?:)?//`, docs, "the API documentation works offline")
 }
 
-//line README.md:251
+//line README.md:259
 const useDocker = false
 
-//line README.md:253
+//line README.md:261
 func compose(stdin string, args ...string) string {
 	file := lab.Source("engine/deploy/compose.yaml")
 	options := []string{"compose", "--project-name", "logbook-lesson", "--file", file}
@@ -199,7 +199,7 @@ func compose(stdin string, args ...string) string {
 }
 
 func cell06() {
-//line README.md:260
+//line README.md:268
 	yaml := lab.Must(os.ReadFile(lab.Source("engine/deploy/compose.yaml")))
 	fmt.Println(regexp.MustCompile(`LOGBOOK_PEERS.*`).FindString(string(yaml)))
 	if !useDocker {
@@ -214,15 +214,15 @@ func cell06() {
 	fmt.Print(compose("", "run", "--rm", "-T", "cli", "consume", "flights", "--timeout", "1m"))
 }
 
-//line README.md:260
+//line README.md:268
 func TestDockerCompose(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:293
+//line README.md:301
 var ctx = context.Background()
 
 // flightsLeft produces 100 flights to each of two topics, and waits for retention.
 //
-//line README.md:295
+//line README.md:303
 func flightsLeft() (limited, unlimited int64) {
 	address := lab.StartBroker("22-full", "--maintain-every", "100ms")
 	c := lab.Must(client.New(client.Options{Brokers: []string{address}}))
@@ -241,15 +241,15 @@ func flightsLeft() (limited, unlimited int64) {
 }
 
 func cell07() {
-//line README.md:314
+//line README.md:322
 	left, _ := flightsLeft()
 	fmt.Println(left, "flights are left")
 }
 
-//line README.md:314
+//line README.md:322
 func TestDiskSpace(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:342
+//line README.md:354
 func TestL22_RetentionKeepsAtLeastTheLimit(t *testing.T) {
 	limited, unlimited := flightsLeft()
 	require.GreaterOrEqual(t, limited, int64(32))
@@ -258,20 +258,20 @@ func TestL22_RetentionKeepsAtLeastTheLimit(t *testing.T) {
 
 // A grade.Partition has the fields Replicas and ISR ([]int, broker ids), and MinISR (int).
 //
-//line README.md:360
+//line README.md:372
 func safeToStop(broker int, partitions []grade.Partition) bool {
 	panic(lab.YourTurn("write safeToStop"))
 }
 
 func cell09() {
-//line README.md:366
+//line README.md:378
 	lab.Grade(func() error { return grade.SafeToStop(safeToStop) })
 }
 
-//line README.md:366
+//line README.md:378
 func TestExerciseIsItSafeToStop(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:408
+//line README.md:420
 func ids(brokers []stage.BrokerID) (out []int) {
 	for _, id := range brokers {
 		out = append(out, int(id))
@@ -281,7 +281,7 @@ func ids(brokers []stage.BrokerID) (out []int) {
 
 // stopAndWrite returns the partition's state before the broker is killed, and the result of a write afterwards.
 //
-//line README.md:415
+//line README.md:427
 func stopAndWrite(broker int) ([]grade.Partition, error) {
 	const minISR = 2
 	s, flights := stage.Open(stage.Options{Brokers: 5, MinInSync: minISR}), stage.Partition{Topic: "flights"}
@@ -300,7 +300,7 @@ func stopAndWrite(broker int) ([]grade.Partition, error) {
 }
 
 func cell10() {
-//line README.md:434
+//line README.md:446
 	plug.Run(func() {
 		for broker := 1; broker <= 5; broker++ {
 			before, err := stopAndWrite(broker)
@@ -311,10 +311,10 @@ func cell10() {
 	})
 }
 
-//line README.md:434
+//line README.md:446
 func TestYourCodeInTheEngine(t *testing.T) { cell.Run(t, 10) }
 
-//line README.md:386
+//line README.md:398
 func safeToStopAnswer(broker int, partitions []grade.Partition) bool {
 	for _, p := range partitions {
 		if slices.Contains(p.ISR, broker) && len(p.ISR)-1 < p.MinISR {
@@ -330,10 +330,10 @@ func cellBodyChange1() {
 	fmt.Printf("settings rejected: %v\n%s", code == 2, out)
 }
 
-//line README.md:64
+//line README.md:68
 func TestChange1(t *testing.T) { cell.Run(t, 11) }
 
-//line README.md:433
+//line README.md:445
 func cellBodyChange2() {
 	plug.Run(func() {
 		for broker := 1; broker <= 5; broker++ {
@@ -345,10 +345,10 @@ func cellBodyChange2() {
 	})
 }
 
-//line README.md:466
+//line README.md:478
 func TestChange2(t *testing.T) { cell.Run(t, 12) }
 
-//line README.md:433
+//line README.md:445
 func cellBodyChange3() {
 	plug.Run(func() {
 		for broker := 1; broker <= 5; broker++ {
@@ -360,13 +360,13 @@ func cellBodyChange3() {
 	})
 }
 
-//line README.md:448
+//line README.md:460
 func TestChange3(t *testing.T) { cell.Run(t, 13) }
 
-//line README.md:358
+//line README.md:370
 func cellBodyChange4() {
 	lab.Grade(func() error { return grade.SafeToStop(safeToStopAnswer) })
 }
 
-//line README.md:358
+//line README.md:370
 func TestChange4(t *testing.T) { cell.Run(t, 14) }

@@ -19,18 +19,18 @@ import (
 func TestMain(m *testing.M) {
 	cell.Main(m, []*cell.Cell{
 		{Number: 1, Body: cell01, Source: "README.md:62", Want: "[0:DTW]\ncommitlog: flights/00000000000000000000.log at byte 71 (offset 1) is corrupt: invalid frame: format 2: crc at byte 17: stored 6f7c9953, computed b23933eb: checksum does not match; nothing was changed; run `logbook repair flights` to see what can be salvaged"},
-		{Number: 2, Body: cell02, Source: "README.md:125", Want: `the log has [0:DTW 1:ORD 2:SEA 3:BOS]
+		{Number: 2, Body: cell02, Source: "README.md:129", Want: `the log has [0:DTW 1:ORD 2:SEA 3:BOS]
 the dashboard gets []`},
-		{Number: 3, Body: cell03, Source: "README.md:160", Want: "NOT STARTED: write intactFrames"},
-		{Number: 4, Body: cell04, Source: "README.md:225", Want: `the log has [0:DTW 2:LAS 3:MHT 4:ORD 5:SEA 6:BOS]
+		{Number: 3, Body: cell03, Source: "README.md:168", Want: "NOT STARTED: write intactFrames"},
+		{Number: 4, Body: cell04, Source: "README.md:233", Want: `the log has [0:DTW 2:LAS 3:MHT 4:ORD 5:SEA 6:BOS]
 the dashboard gets [ORD SEA BOS]`},
-		{Number: 5, Body: cell05, Source: "README.md:272", Want: `HNL is corrupt: the plan gives up offset 1
+		{Number: 5, Body: cell05, Source: "README.md:284", Want: `HNL is corrupt: the plan gives up offset 1
   the log has [0:DTW 2:LAS 3:MHT 4:ORD]
 MHT is corrupt: the plan gives up offset 3
   the log has [0:DTW 1:HNL 2:LAS 4:ORD]`},
-		{Number: 7, Changes: 4, Fails: false, Body: cellBodyChange1, Source: "README.md:244", Want: `the log has [0:DTW 1:HNL 2:LAS 3:ORD 4:SEA 5:BOS]
+		{Number: 7, Changes: 4, Fails: false, Body: cellBodyChange1, Source: "README.md:256", Want: `the log has [0:DTW 1:HNL 2:LAS 3:ORD 4:SEA 5:BOS]
 the dashboard gets [SEA BOS]`},
-		{Number: 8, Changes: 3, Fails: false, Body: cellBodyChange2, Source: "README.md:151", Want: "PASSED"},
+		{Number: 8, Changes: 3, Fails: false, Body: cellBodyChange2, Source: "README.md:159", Want: "PASSED"},
 	})
 }
 
@@ -86,10 +86,10 @@ func cell01() {
 //line README.md:62
 func TestOneFlippedBit(t *testing.T) { cell.Run(t, 1) }
 
-//line README.md:89
+//line README.md:93
 type Repair func(file []byte) []record.Frame
 
-//line README.md:91
+//line README.md:95
 func truncate(file []byte) []record.Frame {
 	var kept []record.Frame
 	for len(file) > 0 {
@@ -105,7 +105,7 @@ func truncate(file []byte) []record.Frame {
 
 // resume repairs a log and appends three records. It returns the log, and what the dashboard gets.
 //
-//line README.md:104
+//line README.md:108
 func resume(disk vfs.FS, repair Repair) (log, dashboard []string) {
 	var next int64 // the log end offset
 	for _, frame := range repair(lab.Must(vfs.ReadFile(disk, segment, 1<<20))) {
@@ -126,32 +126,32 @@ func resume(disk vfs.FS, repair Repair) (log, dashboard []string) {
 }
 
 func cell02() {
-//line README.md:125
+//line README.md:129
 	log, dashboard := resume(corrupt("HNL"), truncate)
 	fmt.Println("the log has", log)
 	fmt.Println("the dashboard gets", dashboard)
 }
 
-//line README.md:125
+//line README.md:129
 func TestFirstTryTruncate(t *testing.T) { cell.Run(t, 2) }
 
 // record.V2.Parse(data) returns the frame at the start of data, or an error if there is no
 // intact one. The frame's size is len(frame.Bytes).
 //
-//line README.md:153
+//line README.md:161
 func intactFrames(file []byte) []record.Frame {
 	panic(lab.YourTurn("write intactFrames"))
 }
 
 func cell03() {
-//line README.md:160
+//line README.md:168
 	lab.Grade(func() error { return grade.Salvage(intactFrames) })
 }
 
-//line README.md:160
+//line README.md:168
 func TestExerciseFindTheIntactFrames(t *testing.T) { cell.Run(t, 3) }
 
-//line README.md:210
+//line README.md:218
 func skipDamage(file []byte) []record.Frame {
 	var kept []record.Frame
 	for len(file) > 0 {
@@ -167,17 +167,17 @@ func skipDamage(file []byte) []record.Frame {
 }
 
 func cell04() {
-//line README.md:225
+//line README.md:233
 	log, dashboard := resume(corrupt("HNL"), skipDamage)
 	fmt.Println("the log has", log)
 	fmt.Println("the dashboard gets", dashboard)
 }
 
-//line README.md:225
+//line README.md:233
 func TestFixItLeaveAGap(t *testing.T) { cell.Run(t, 4) }
 
 func cell05() {
-//line README.md:272
+//line README.md:284
 	for _, value := range []string{"HNL", "MHT"} {
 		disk := corrupt(value)
 		plan := lab.Must(commitlog.PlanRepair(disk, "flights", nil))
@@ -189,10 +189,10 @@ func cell05() {
 	}
 }
 
-//line README.md:272
+//line README.md:284
 func TestRepairInTheEngine(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:306
+//line README.md:322
 func TestL23_ARepairReusesNoOffset(t *testing.T) {
 	for _, value := range []string{"DTW", "HNL", "LAS", "MHT"} {
 		disk := corrupt(value)
@@ -207,7 +207,7 @@ func TestL23_ARepairReusesNoOffset(t *testing.T) {
 	}
 }
 
-//line README.md:185
+//line README.md:193
 func intactFramesAnswer(file []byte) []record.Frame {
 	var kept []record.Frame
 	for at := 0; at < len(file); {
@@ -221,20 +221,20 @@ func intactFramesAnswer(file []byte) []record.Frame {
 	return kept
 }
 
-//line README.md:224
+//line README.md:232
 func cellBodyChange1() {
 	log, dashboard := resume(corrupt("MHT"), skipDamage)
 	fmt.Println("the log has", log)
 	fmt.Println("the dashboard gets", dashboard)
 }
 
-//line README.md:244
+//line README.md:256
 func TestChange1(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:151
+//line README.md:159
 func cellBodyChange2() {
 	lab.Grade(func() error { return grade.Salvage(intactFramesAnswer) })
 }
 
-//line README.md:151
+//line README.md:159
 func TestChange2(t *testing.T) { cell.Run(t, 8) }

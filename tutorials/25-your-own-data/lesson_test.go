@@ -54,11 +54,11 @@ from 2001-03-22: 225 241 225 236 235 219 240 249 233 202`},
 3   █████████████████████████████████ 4,574
 4   ████████████████ 2,343
 5   ████████████████ 2,242`},
-		{Number: 8, Body: cell08, Source: "README.md:193", Want: "loaded 14,400 records into orders, dated 2024-03-01T12:00:00Z to 2024-03-01T13:59:59Z"},
-		{Number: 9, Body: cell09, Source: "README.md:224", Want: `orders: 1 matching record
+		{Number: 8, Body: cell08, Source: "README.md:197", Want: "loaded 14,400 records into orders, dated 2024-03-01T12:00:00Z to 2024-03-01T13:59:59Z"},
+		{Number: 9, Body: cell09, Source: "README.md:228", Want: `orders: 1 matching record
 partition  offset  timestamp              key    payment.provider  payment.status
 5          862     2024-03-01 12:51:00.5  c-973  south             failed`},
-		{Number: 10, Body: cell10, Source: "README.md:248", Want: `orders: matching records per minute
+		{Number: 10, Body: cell10, Source: "README.md:252", Want: `orders: matching records per minute
 308 records from 2024-03-01 12:00:00 to 2024-03-01 13:59:34; peak 41 at 12:50
 ▁▁ ▁ ▁ ▁▁ ▁ ▁ ▁▁ ▁ ▁ ▁▁ ▁ ▁ ▁▁ ▁ ▁ ▁▁ ▁ ▁ ▁▁ ▁ ▁ ▁██████▁ ▁▁ ▁ ▁ ▁▁ ▁ ▁ ▁▁ ▁ ▁ ▁▁ ▁ ▁ ▁▁ ▁ ▁ ▁▁ ▁ ▁ ▁▁ ▁ ▁ ▁ ▁▁ ▁ ▁ ▁▁ ▁
 from 12:00: 1 1 0 1 0 1 0 1 1 0 1 0 1 0 1 1 0 1 0 1
@@ -67,12 +67,12 @@ from 12:40: 1 0 1 1 0 1 0 1 0 1 41 40 41 40 40 40 1 0 1 1
 from 13:00: 0 1 0 1 0 1 1 0 1 0 1 0 1 1 0 1 0 1 0 1
 from 13:20: 1 0 1 0 1 0 1 1 0 1 0 1 0 1 1 0 1 0 1 0
 from 13:40: 1 1 0 1 0 1 0 1 0 1 1 0 1 0 1 0 1 1 0 1`},
-		{Number: 11, Body: cell11, Source: "README.md:284", Want: `orders: 242 matching records, 3 values of payment.provider
+		{Number: 11, Body: cell11, Source: "README.md:292", Want: `orders: 242 matching records, 3 values of payment.provider
 payment.provider  records  share
 south             240      99.2%
 north             1        0.4%
 west              1        0.4%`},
-		{Number: 12, Body: cell12, Source: "README.md:303", Want: `orders: 14,400 records, 6 values of partition; top 3
+		{Number: 12, Body: cell12, Source: "README.md:311", Want: `orders: 14,400 records, 6 values of partition; top 3
 partition  records  share
 2          4,854    33.7%
 1          2,053    14.3%
@@ -82,11 +82,11 @@ key          records  share
 c-wholesale  2,880    20.0%
 c-0          12       0.1%
 c-1          12       0.1%`},
-		{Number: 13, Body: cell13, Source: "README.md:330", Want: `exported 242 records to retry.csv
+		{Number: 13, Body: cell13, Source: "README.md:338", Want: `exported 242 records to retry.csv
 retry o-6010
 retry o-6025
 retry o-6040`},
-		{Number: 14, Body: cell14, Source: "README.md:360", Want: `notebook: lag 19,000, 0 members
+		{Number: 14, Body: cell14, Source: "README.md:368", Want: `notebook: lag 19,000, 0 members
 partition  committed  end   lag
 flights/0  1000       2186  1186
 flights/1  none       5539  5539
@@ -94,7 +94,7 @@ flights/2  none       3116  3116
 flights/3  none       4574  4574
 flights/4  none       2343  2343
 flights/5  none       2242  2242`},
-		{Number: 15, Body: cell15, Source: "README.md:390", Want: `00000000000000000000.log: 229,891 bytes; showing 2 of 2 batches
+		{Number: 15, Body: cell15, Source: "README.md:398", Want: `00000000000000000000.log: 229,891 bytes; showing 2 of 2 batches
 position  bytes   offsets    records  max timestamp        epoch  compression   kind
 0         160995  0-1530     1531     2001-03-06 12:02:00  0      uncompressed  data
 160995    68896   1531-2185  655      2001-03-31 22:27:00  0      uncompressed  data
@@ -188,11 +188,11 @@ func cell07() {
 //line README.md:152
 func TestChartThem2(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:190
+//line README.md:194
 var shop = lab.File("25-shop")
 
 func cell08() {
-//line README.md:193
+//line README.md:197
 	var orders []byte
 	for i := range 14_400 {
 		at := time.Date(2024, 3, 1, 12, 0, 0, 0, time.UTC).Add(time.Duration(i) * 500 * time.Millisecond)
@@ -214,11 +214,11 @@ func cell08() {
 	fmt.Println(lab.Must(workbench.Load(ctx, log, "orders", lab.File("orders.jsonl"), keyed)))
 }
 
-//line README.md:193
+//line README.md:197
 func TestInvestigateAnIncident(t *testing.T) { cell.Run(t, 8) }
 
 func cell09() {
-//line README.md:224
+//line README.md:228
 	log := lab.Must(opener.Open(shop))
 	defer log.Close()
 	lab.Check(workbench.ShowRecords(ctx, log, "orders", workbench.Query{
@@ -227,48 +227,48 @@ func cell09() {
 	}))
 }
 
-//line README.md:224
+//line README.md:228
 func TestFindOneRecord(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:245
+//line README.md:249
 var failed = map[string]string{"payment.status": "failed"}
 
 func cell10() {
-//line README.md:248
+//line README.md:252
 	log := lab.Must(opener.Open(shop))
 	defer log.Close()
 	lab.Check(workbench.ShowTimelineOf(ctx, log, "orders", workbench.Query{Fields: failed}))
 }
 
-//line README.md:248
+//line README.md:252
 func TestFindTheBurst(t *testing.T) { cell.Run(t, 10) }
 
-//line README.md:281
+//line README.md:289
 var burst = workbench.Query{From: "2024-03-01 12:50", Until: "2024-03-01 12:56", Fields: failed}
 
 func cell11() {
-//line README.md:284
+//line README.md:292
 	log := lab.Must(opener.Open(shop))
 	defer log.Close()
 	lab.Check(workbench.ShowCounts(ctx, log, "orders", "payment.provider", burst))
 }
 
-//line README.md:284
+//line README.md:292
 func TestFindTheBurst2(t *testing.T) { cell.Run(t, 11) }
 
 func cell12() {
-//line README.md:303
+//line README.md:311
 	log := lab.Must(opener.Open(shop))
 	defer log.Close()
 	lab.Check(workbench.ShowCounts(ctx, log, "orders", "partition", workbench.Query{Limit: 3}))
 	lab.Check(workbench.ShowCounts(ctx, log, "orders", "key", workbench.Query{Limit: 3}))
 }
 
-//line README.md:303
+//line README.md:311
 func TestFindTheHotKey(t *testing.T) { cell.Run(t, 12) }
 
 func cell13() {
-//line README.md:330
+//line README.md:338
 	log := lab.Must(opener.Open(shop))
 	defer log.Close()
 	q := burst
@@ -282,11 +282,11 @@ func cell13() {
 	}
 }
 
-//line README.md:330
+//line README.md:338
 func TestExportTheResult(t *testing.T) { cell.Run(t, 13) }
 
 func cell14() {
-//line README.md:360
+//line README.md:368
 	log := lab.Must(opener.Open(address))
 	defer log.Close()
 	reader := lab.Must(log.Consumer(ctx, stream.ConsumerOptions{ID: "notebook", Topic: name, Partition: 0}))
@@ -296,11 +296,11 @@ func cell14() {
 	lab.Check(workbench.ShowLag(ctx, log, "notebook"))
 }
 
-//line README.md:360
+//line README.md:368
 func TestSeeAGroupsLag(t *testing.T) { cell.Run(t, 14) }
 
 func cell15() {
-//line README.md:390
+//line README.md:398
 	if strings.Contains(address, "://") {
 		fmt.Println("The segment files are on the broker's disk.")
 		return
@@ -309,10 +309,10 @@ func cell15() {
 	lab.Check(workbench.ShowSegment(partition, workbench.SegmentQuery{From: 0, Limit: 3}))
 }
 
-//line README.md:390
+//line README.md:398
 func TestOpenASegmentFile(t *testing.T) { cell.Run(t, 15) }
 
-//line README.md:426
+//line README.md:434
 func TestL25_ABadRowStoresNothing(t *testing.T) {
 	bad := filepath.Join(t.TempDir(), "bad.csv")
 	lab.Check(os.WriteFile(bad, []byte("origin,delay\nDTW,66\nHNL\n"), 0o644))

@@ -39,7 +39,7 @@ partition  offset  id      customer  cents
 1          0       o-1001  c-17      1250
 1          1       o-1007  c-17      3100
 1          2       o-1008  c-61      1999`},
-		{Number: 3, Body: cell03, Source: "README.md:140", Want: `platform   INFO  starting checkout-1
+		{Number: 3, Body: cell03, Source: "README.md:144", Want: `platform   INFO  starting checkout-1
 checkout-1 WARN  the connection closed before the response request=Produce broker=1
 platform   INFO  checkout-1 exited
 platform   INFO  starting billing-1
@@ -59,7 +59,7 @@ billing: lag 0, 0 members
 partition  committed  end  lag
 orders/0   6          6    0
 orders/1   3          3    0`},
-		{Number: 4, Body: cell04, Source: "README.md:212", Want: `FAILING: order o-1003 is in the topic 2 times
+		{Number: 4, Body: cell04, Source: "README.md:220", Want: `FAILING: order o-1003 is in the topic 2 times
   What happened to o-1003:
   1. Customer c-42 places the order.
   2. checkout-1 puts it in the client's buffer.
@@ -67,7 +67,7 @@ orders/1   3          3    0`},
   4. The client of checkout-1 reports success: orders/0, offset 2.
   5. checkout-1 exits.
   6. The topic has it at orders/0, offset 1 and at orders/0, offset 2.`},
-		{Number: 5, Body: cell05, Source: "README.md:365", Want: `FAIL: the order must be in the topic once
+		{Number: 5, Body: cell05, Source: "README.md:373", Want: `FAIL: the order must be in the topic once
 fault: Produce-1/lost-response: the request was applied, but its response was lost
 FAIL: the order must be charged once
 fault: Charge-1/lost-response: the request was applied, but its response was lost`},
@@ -166,7 +166,7 @@ func cell02() {
 func TestTheEvidence(t *testing.T) { cell.Run(t, 2) }
 
 func cell03() {
-//line README.md:140
+//line README.md:144
 	ctx, in := context.Background(), oncall.BilledTwice(checkout, billing)
 	defer in.Close()
 	in.Grep(`^platform|^checkout.*(WARN|ERROR)`)
@@ -177,24 +177,24 @@ func cell03() {
 	lab.Check(workbench.ShowLag(ctx, in.Log, "billing"))
 }
 
-//line README.md:140
+//line README.md:144
 func TestTheEvidence2(t *testing.T) { cell.Run(t, 3) }
 
 func cell04() {
-//line README.md:212
+//line README.md:220
 	lab.Grade(func() error { return oncall.GradeBilledTwice(checkout, billing) })
 }
 
-//line README.md:212
+//line README.md:220
 func TestFixIt(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:324
+//line README.md:332
 const oneOrder = `{"id":"o-1","customer":"c-1","cents":500}`
 
-//line README.md:326
+//line README.md:334
 var oneTopic = kafkatest.Options{InMemory: true, Topics: map[string]int{"orders": 1}}
 
-//line README.md:328
+//line README.md:336
 func checkStoredOnce(t testing.TB, checkout func(context.Context, []kgo.Opt, iter.Seq2[string, []byte]) error) {
 	kafkatest.Sweep(t, oneTopic, func(t testing.TB, r *kafkatest.Run) {
 		r.Job(func(p *kafkatest.Process) error {
@@ -206,24 +206,24 @@ func checkStoredOnce(t testing.TB, checkout func(context.Context, []kgo.Opt, ite
 	})
 }
 
-//line README.md:339
+//line README.md:347
 type fakePayments struct {
 	p        *kafkatest.Process
 	requests map[string]bool
 }
 
-//line README.md:344
+//line README.md:352
 func (f fakePayments) Charge(ctx context.Context, requestID, orderID string, _ int) error {
 	return f.p.Call(ctx, "Charge", orderID, func() { f.requests[requestID] = true })
 }
 
-//line README.md:348
+//line README.md:356
 func (f fakePayments) Charged(ctx context.Context, orderID string) (charged bool, err error) {
 	err = f.p.Call(ctx, "Charged", orderID, func() { charged = len(f.requests) > 0 })
 	return charged, err
 }
 
-//line README.md:353
+//line README.md:361
 func checkChargedOnce(t testing.TB, billing func(context.Context, []kgo.Opt, Payments) error) {
 	kafkatest.Sweep(t, oneTopic, func(t testing.TB, r *kafkatest.Run) {
 		r.Produce("orders", oneOrder)
@@ -236,15 +236,15 @@ func checkChargedOnce(t testing.TB, billing func(context.Context, []kgo.Opt, Pay
 }
 
 func cell05() {
-//line README.md:365
+//line README.md:373
 	oncall.RunTest(func(t testing.TB) { checkStoredOnce(t, checkout) })
 	oncall.RunTest(func(t testing.TB) { checkChargedOnce(t, billing) })
 }
 
-//line README.md:365
+//line README.md:373
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:248
+//line README.md:256
 func checkoutAnswer(ctx context.Context, opts []kgo.Opt, orders iter.Seq2[string, []byte]) error {
 	client, err := kgo.NewClient(append(opts, kgo.DefaultProduceTopic("orders"), kgo.ProducerLinger(0))...)
 	if err != nil {
@@ -259,7 +259,7 @@ func checkoutAnswer(ctx context.Context, opts []kgo.Opt, orders iter.Seq2[string
 	return nil
 }
 
-//line README.md:262
+//line README.md:270
 func billingAnswer(ctx context.Context, opts []kgo.Opt, payments Payments) error {
 	client, err := kgo.NewClient(append(opts,
 		kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit(),

@@ -37,7 +37,7 @@ o-2012     -          -
 shipping: lag 0, 0 members
 partition  committed  end  lag
 orders/0   10         10   0`},
-		{Number: 3, Body: cell03, Source: "README.md:125", Want: `platform   INFO  starting storefront-1
+		{Number: 3, Body: cell03, Source: "README.md:129", Want: `platform   INFO  starting storefront-1
 platform   WARN  broker maintenance: writes are refused for a moment
 storefront-1 INFO  metrics acknowledged_records=10 buffered_records=2
 platform   INFO  sending SIGTERM to storefront-1
@@ -59,7 +59,7 @@ shipping-2 INFO  shipped o-2009
 shipping-2 INFO  shipped o-2010
 platform   INFO  sending SIGTERM to shipping-2
 platform   INFO  shipping-2 exited`},
-		{Number: 4, Body: cell04, Source: "README.md:190", Want: `FAILING: order o-2011 was confirmed, but is not in the topic "orders"
+		{Number: 4, Body: cell04, Source: "README.md:198", Want: `FAILING: order o-2011 was confirmed, but is not in the topic "orders"
   What happened to o-2011:
   1. A customer places the order.
   2. The broker is refusing writes for a moment, with NOT_ENOUGH_REPLICAS.
@@ -68,7 +68,7 @@ platform   INFO  shipping-2 exited`},
   5. storefront-1 gets SIGTERM.
   6. It is still in the buffer, without an acknowledgement.
   7. storefront-1 exits.`},
-		{Number: 5, Body: cell05, Source: "README.md:351", Want: `FAIL: a confirmed order must be in the topic
+		{Number: 5, Body: cell05, Source: "README.md:359", Want: `FAIL: a confirmed order must be in the topic
 fault: …
 FAIL: every order must be shipped
 fault: …`},
@@ -153,27 +153,27 @@ func cell02() {
 func TestTheEvidence(t *testing.T) { cell.Run(t, 2) }
 
 func cell03() {
-//line README.md:125
+//line README.md:129
 	in := oncall.VanishedOrders(storefront, shipping)
 	defer in.Close()
 	in.Grep(`^platform|metrics|shipped|OffsetCommit`)
 }
 
-//line README.md:125
+//line README.md:129
 func TestTheEvidence2(t *testing.T) { cell.Run(t, 3) }
 
 func cell04() {
-//line README.md:190
+//line README.md:198
 	lab.Grade(func() error { return oncall.GradeVanishedOrders(storefront, shipping) })
 }
 
-//line README.md:190
+//line README.md:198
 func TestFixIt(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:310
+//line README.md:318
 var oneTopic = kafkatest.Options{InMemory: true, Topics: map[string]int{"orders": 1}}
 
-//line README.md:312
+//line README.md:320
 func checkConfirmedIsStored(
 	t testing.TB,
 	storefront func(context.Context, []kgo.Opt, iter.Seq[[]byte], func([]byte)) error,
@@ -199,7 +199,7 @@ func checkConfirmedIsStored(
 	})
 }
 
-//line README.md:337
+//line README.md:345
 func checkEveryOrderIsShipped(t testing.TB, shipping func(context.Context, []kgo.Opt, Ship) error) {
 	kafkatest.Sweep(t, oneTopic, func(t testing.TB, r *kafkatest.Run) {
 		r.Produce("orders", "o-1", "o-2")
@@ -214,15 +214,15 @@ func checkEveryOrderIsShipped(t testing.TB, shipping func(context.Context, []kgo
 }
 
 func cell05() {
-//line README.md:351
+//line README.md:359
 	oncall.RunTest(func(t testing.TB) { checkConfirmedIsStored(t, storefront) })
 	oncall.RunTest(func(t testing.TB) { checkEveryOrderIsShipped(t, shipping) })
 }
 
-//line README.md:351
+//line README.md:359
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:227
+//line README.md:235
 func storefrontAnswer(ctx context.Context, opts []kgo.Opt, orders iter.Seq[[]byte], confirm func(order []byte)) error {
 	client, err := kgo.NewClient(append(opts, kgo.DefaultProduceTopic("orders"))...)
 	if err != nil {
@@ -241,7 +241,7 @@ func storefrontAnswer(ctx context.Context, opts []kgo.Opt, orders iter.Seq[[]byt
 	return client.Flush(grace)
 }
 
-//line README.md:245
+//line README.md:253
 func shippingAnswer(ctx context.Context, opts []kgo.Opt, ship Ship) error {
 	client, err := kgo.NewClient(append(opts,
 		kgo.ConsumerGroup("shipping"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit(),

@@ -36,7 +36,7 @@ job   records  share
 j-01  3        4.2%
 j-02  3        4.2%
 j-03  3        4.2%`},
-		{Number: 3, Body: cell03, Source: "README.md:109", Want: `09:00:00 broker     INFO  group rebalanced group=invoicer protocol=classic generation=1 members=1
+		{Number: 3, Body: cell03, Source: "README.md:113", Want: `09:00:00 broker     INFO  group rebalanced group=invoicer protocol=classic generation=1 members=1
 09:01:20 broker     INFO  group rebalanced group=invoicer protocol=classic generation=2 members=1
 09:03:30 broker     INFO  group rebalanced group=invoicer protocol=classic generation=3 members=1
 
@@ -53,7 +53,7 @@ j-03  3        4.2%`},
 09:02:30 invoicer-2 INFO  kgo: heartbeat errored group=invoicer err=REBALANCE_IN_PROGRESS: The group is rebalancing, so a rejoin is needed.
 09:03:50 invoicer-2 WARN  cannot commit err=UNKNOWN_MEMBER_ID: The coordinator is not aware of this member.
 09:03:50 invoicer-2 INFO  kgo: joining group group=invoicer`},
-		{Number: 4, Body: cell04, Source: "README.md:171", Want: `FAILING: the broker removed invoicer-1 from the group at 09:01:00, although it was running
+		{Number: 4, Body: cell04, Source: "README.md:179", Want: `FAILING: the broker removed invoicer-1 from the group at 09:01:00, although it was running
   What happened to j-01:
   1. invoicer-1 polls it from jobs/0, offset 0.
   2. invoicer-2 asks to join the group at 09:00:00, which starts a rebalance.
@@ -61,7 +61,7 @@ j-03  3        4.2%`},
   4. The broker removes invoicer-1 from the group at 09:01:00.
   5. invoicer-2 polls it from jobs/0, offset 0.
   6. invoicer-2 has rendered it at 09:01:05.`},
-		{Number: 5, Body: cell05, Source: "README.md:340", Want: "FAIL: a rebalance had to wait for 50 jobs"},
+		{Number: 5, Body: cell05, Source: "README.md:348", Want: "FAIL: a rebalance had to wait for 50 jobs"},
 	})
 }
 
@@ -125,7 +125,7 @@ func cell02() {
 func TestTheEvidence(t *testing.T) { cell.Run(t, 2) }
 
 func cell03() {
-//line README.md:109
+//line README.md:113
 	in := oncall.EndlessRebalance(invoicer)
 	defer in.Close()
 	in.Grep(`group rebalanced`)
@@ -135,23 +135,23 @@ func cell03() {
 	}
 }
 
-//line README.md:109
+//line README.md:113
 func TestTheEvidence2(t *testing.T) { cell.Run(t, 3) }
 
 func cell04() {
-//line README.md:171
+//line README.md:179
 	lab.Grade(func() error { return oncall.GradeEndlessRebalance(invoicer) })
 }
 
-//line README.md:171
+//line README.md:179
 func TestFixIt(t *testing.T) { cell.Run(t, 4) }
 
 // heartbeats is a client hook that signals each heartbeat response.
 //
-//line README.md:271
+//line README.md:279
 type heartbeats chan struct{}
 
-//line README.md:274
+//line README.md:282
 func (h heartbeats) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
 	if kmsg.Key(key) == kmsg.Heartbeat {
 		select {
@@ -161,7 +161,7 @@ func (h heartbeats) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ ti
 	}
 }
 
-//line README.md:283
+//line README.md:291
 func checkRebalanceIsPrompt(t testing.TB, invoicer func(context.Context, []kgo.Opt, *slog.Logger, Render) error) {
 	const slowestJob, longestRebalance = 5 * time.Second, time.Minute // your own figures
 	c := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"jobs": 1}})
@@ -219,14 +219,14 @@ func checkRebalanceIsPrompt(t testing.TB, invoicer func(context.Context, []kgo.O
 }
 
 func cell05() {
-//line README.md:340
+//line README.md:348
 	oncall.RunTest(func(t testing.TB) { checkRebalanceIsPrompt(t, invoicer) })
 }
 
-//line README.md:340
+//line README.md:348
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:207
+//line README.md:215
 func invoicerAnswer(ctx context.Context, opts []kgo.Opt, log *slog.Logger, render Render) error {
 	client, err := kgo.NewClient(append([]kgo.Opt{
 		kgo.ConsumerGroup("invoicer"), kgo.ConsumeTopics("jobs"), kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(),

@@ -40,7 +40,7 @@ orders/2  09:00  5          9    4    3
 orders/2  09:01  10         18   8    3
 orders/2  09:02  15         27   12   3
 orders/2  09:03  20         36   16   3`},
-		{Number: 3, Body: cell03, Source: "README.md:135", Want: `dispatch   WARN  booking failed err=carrier: status 503
+		{Number: 3, Body: cell03, Source: "README.md:139", Want: `dispatch   WARN  booking failed err=carrier: status 503
 dispatch   WARN  booking failed err=carrier: status 422
 orders: first 3 matching records
 partition  offset  id      customer  postcode
@@ -62,12 +62,12 @@ key   records  share
 c-62  29       80.6%
 c-21  1        2.8%
 c-25  1        2.8%`},
-		{Number: 4, Body: cell04, Source: "README.md:219", Want: `FAILING: order o-2102 was sent to the carrier 100 times, and the orders behind it are still waiting
+		{Number: 4, Body: cell04, Source: "README.md:227", Want: `FAILING: order o-2102 was sent to the carrier 100 times, and the orders behind it are still waiting
   What happened to o-2102:
   1. Its value is {"id":"o-2102","customer":"c-23","postcode":"99999"}.
   2. dispatch-1 polls it from orders/0, offset 1.
   3. dispatch-1 calls book, and gets 422 Unprocessable Entity.`},
-		{Number: 5, Body: cell05, Source: "README.md:414", Want: `FAIL: an invalid order must not block its partition
+		{Number: 5, Body: cell05, Source: "README.md:422", Want: `FAIL: an invalid order must not block its partition
 fault: none`},
 	})
 }
@@ -155,7 +155,7 @@ func cell02() {
 func TestTheEvidence(t *testing.T) { cell.Run(t, 2) }
 
 func cell03() {
-//line README.md:135
+//line README.md:139
 	ctx, in := context.Background(), oncall.GrowingLag(dispatch)
 	defer in.Close()
 	in.Grep(`booking|restarting`)
@@ -169,21 +169,21 @@ func cell03() {
 	}
 }
 
-//line README.md:135
+//line README.md:139
 func TestTheEvidence2(t *testing.T) { cell.Run(t, 3) }
 
 func cell04() {
-//line README.md:219
+//line README.md:227
 	lab.Grade(func() error { return oncall.GradeGrowingLag(dispatch) })
 }
 
-//line README.md:219
+//line README.md:227
 func TestFixIt(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:351
+//line README.md:359
 type Dispatch = func(context.Context, []kgo.Opt, *slog.Logger, Book) error
 
-//line README.md:353
+//line README.md:361
 func checkKeepsMoving(t testing.TB, dispatch Dispatch) {
 	for _, failure := range []int{0, http.StatusTooManyRequests, http.StatusServiceUnavailable} {
 		sweepCarrier(t, dispatch, failure)
@@ -193,7 +193,7 @@ func checkKeepsMoving(t testing.TB, dispatch Dispatch) {
 
 // sweepCarrier runs one sweep. failure is the status of a call that fails, or 0 for no response.
 //
-//line README.md:360
+//line README.md:368
 func sweepCarrier(t testing.TB, dispatch Dispatch, failure int) {
 	const valid, invalid = `{"id":"o-1","postcode":"01067"}`, `{"id":"o-2","postcode":"99999"}`
 	cluster := kafkatest.Options{InMemory: true, Topics: map[string]int{"orders": 1, "orders-dead": 1}}
@@ -226,7 +226,7 @@ func sweepCarrier(t testing.TB, dispatch Dispatch, failure int) {
 	})
 }
 
-//line README.md:393
+//line README.md:401
 func checkCutOffOrder(t testing.TB, dispatch Dispatch) {
 	const cutOff = `{"id":"o-3","post`
 	c := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"orders": 1, "orders-dead": 1}})
@@ -248,14 +248,14 @@ func checkCutOffOrder(t testing.TB, dispatch Dispatch) {
 }
 
 func cell05() {
-//line README.md:414
+//line README.md:422
 	oncall.RunTest(func(t testing.TB) { checkKeepsMoving(t, dispatch) })
 }
 
-//line README.md:414
+//line README.md:422
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:252
+//line README.md:260
 func shipAnswer(ctx context.Context, client *kgo.Client, book Book, r *kgo.Record) error {
 	setAside := func(reason string) error {
 		return client.ProduceSync(ctx, &kgo.Record{
@@ -281,7 +281,7 @@ func shipAnswer(ctx context.Context, client *kgo.Client, book Book, r *kgo.Recor
 	return nil
 }
 
-//line README.md:277
+//line README.md:285
 func dispatchAnswer(ctx context.Context, opts []kgo.Opt, log *slog.Logger, book Book) error {
 	client, err := kgo.NewClient(append(opts,
 		kgo.ConsumerGroup("dispatch"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit(),

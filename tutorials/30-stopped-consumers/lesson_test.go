@@ -34,22 +34,22 @@ platform   INFO  payroll-41 exited
 platform   INFO  starting payroll-42
 payroll-42 INFO  run succeeded
 platform   INFO  payroll-42 exited`},
-		{Number: 3, Body: cell03, Source: "README.md:124", Want: `payroll-41: Ongoing, CurrentTxnStartOffset 2
+		{Number: 3, Body: cell03, Source: "README.md:128", Want: `payroll-41: Ongoing, CurrentTxnStartOffset 2
 payroll-42: CompleteCommit, CurrentTxnStartOffset -1
 ledger: 2 matching records
 partition  offset  id      cents
 0          0       card-1  -450
 0          1       card-3  -1350
 note: ledger/0 has an open transaction (transactional ID "payroll-41", open for …), so offsets 2 to 9 cannot be read yet`},
-		{Number: 4, Body: cell04, Source: "README.md:199", Want: `FAILING: card payments are not applied after payroll-41 failed
+		{Number: 4, Body: cell04, Source: "README.md:207", Want: `FAILING: card payments are not applied after payroll-41 failed
   What happened to card-5:
   1. The card system writes it to ledger/0, and the broker acknowledges it.
   2. It is behind the records of the transaction payroll-41, which is still open.
   3. balances-1 does not apply it.`},
-		{Number: 5, Body: cell05, Source: "README.md:394", Want: `FAIL: kafkatest: process 1 returned and left the transaction "payroll-1" open, which blocks read_committed consumers; …
+		{Number: 5, Body: cell05, Source: "README.md:402", Want: `FAIL: kafkatest: process 1 returned and left the transaction "payroll-1" open, which blocks read_committed consumers; …
 fault: accountOf-2/lost-request: the connection broke before the request arrived
 FAIL: a run must abort if SIGTERM ends its salaries early`},
-		{Number: 6, Body: cell06, Source: "README.md:475", Want: `entry 2025-05-ada  ada has 3100
+		{Number: 6, Body: cell06, Source: "README.md:483", Want: `entry 2025-05-ada  ada has 3100
 entry 2025-05-bo   bo  has 2500
 entry 2025-05-ada  ada has 6200
 entry 2025-05-bo   bo  has 5000`},
@@ -128,7 +128,7 @@ func cell02() {
 func TestTheEvidence(t *testing.T) { cell.Run(t, 2) }
 
 func cell03() {
-//line README.md:124
+//line README.md:128
 	ctx, in := context.Background(), oncall.StoppedConsumers(payroll, balances)
 	defer in.Close()
 	for _, t := range lab.Must(in.Admin.ListTransactions(ctx, nil, nil)).Sorted() {
@@ -147,26 +147,26 @@ func cell03() {
 	}))
 }
 
-//line README.md:124
+//line README.md:128
 func TestTheEvidence2(t *testing.T) { cell.Run(t, 3) }
 
 func cell04() {
-//line README.md:199
+//line README.md:207
 	lab.Grade(func() error { return oncall.GradePayroll(payroll, balances) })
 }
 
-//line README.md:199
+//line README.md:207
 func TestFixIt(t *testing.T) { cell.Run(t, 4) }
 
-//line README.md:321
+//line README.md:329
 type Job = func(context.Context, []kgo.Opt, string, iter.Seq2[string, []byte], func(string) (string, error)) error
 
-//line README.md:323
+//line README.md:331
 func twoSalaries(yield func(string, []byte) bool) {
 	_ = yield("ada", []byte("1")) && yield("bo", []byte("2"))
 }
 
-//line README.md:327
+//line README.md:335
 func checkAllOrNothing(t testing.TB, job Job) {
 	cluster := kafkatest.Options{InMemory: true, Topics: map[string]int{"ledger": 1}}
 	kafkatest.Sweep(t, cluster, func(t testing.TB, r *kafkatest.Run) {
@@ -187,7 +187,7 @@ func checkAllOrNothing(t testing.TB, job Job) {
 	})
 }
 
-//line README.md:347
+//line README.md:355
 func checkInterruptedRun(t testing.TB, job Job) {
 	c := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"ledger": 1}})
 	opts := []kgo.Opt{kgo.SeedBrokers(c.Addrs()...)}
@@ -235,15 +235,15 @@ func checkInterruptedRun(t testing.TB, job Job) {
 }
 
 func cell05() {
-//line README.md:394
+//line README.md:402
 	oncall.RunTest(func(t testing.TB) { checkAllOrNothing(t, payroll) })
 	oncall.RunTest(func(t testing.TB) { checkInterruptedRun(t, payroll) })
 }
 
-//line README.md:394
+//line README.md:402
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:434
+//line README.md:442
 type Entry struct {
 	ID, Account string
 	Cents       int
@@ -251,7 +251,7 @@ type Entry struct {
 
 // payday runs payroll, loses the responses to its commit, and runs it again.
 //
-//line README.md:439
+//line README.md:447
 func payday(t testing.TB) (committed []Entry) {
 	c := kafkatest.Start(t, kafkatest.Options{Topics: map[string]int{"ledger": 1}})
 	opts := []kgo.Opt{kgo.SeedBrokers(c.Addrs()...)}
@@ -287,7 +287,7 @@ func payday(t testing.TB) (committed []Entry) {
 }
 
 func cell06() {
-//line README.md:475
+//line README.md:483
 	setup.WithTB(func(t testing.TB) { // gives a cell the t that kafkatest needs
 		cents := map[string]int{}
 		for _, e := range payday(t) {
@@ -297,10 +297,10 @@ func cell06() {
 	})
 }
 
-//line README.md:475
+//line README.md:483
 func TestWhenTheOutcomeIsUnknown(t *testing.T) { cell.Run(t, 6) }
 
-//line README.md:502
+//line README.md:514
 type Database struct {
 	Cents   map[string]int  // by account
 	Applied map[string]bool // by entry ID
@@ -308,7 +308,7 @@ type Database struct {
 
 // applyOnce stands for one database transaction, which stores both changes or neither.
 //
-//line README.md:507
+//line README.md:519
 func applyOnce(db Database, e Entry) {
 	if db.Applied[e.ID] {
 		return
@@ -317,7 +317,7 @@ func applyOnce(db Database, e Entry) {
 	db.Cents[e.Account] += e.Cents
 }
 
-//line README.md:518
+//line README.md:530
 func TestL30_AnIDStoredWithTheBalancePaysOnce(t *testing.T) {
 	const salary = 310000
 	ledger := append(payday(t), Entry{ID: "2025-06-ada", Account: "ada", Cents: salary})
@@ -335,7 +335,7 @@ func TestL30_AnIDStoredWithTheBalancePaysOnce(t *testing.T) {
 	require.Equal(t, 3*salary, balance(false), "control: without stored IDs, May is paid twice")
 }
 
-//line README.md:243
+//line README.md:251
 func payrollAnswer(ctx context.Context, opts []kgo.Opt, run string, salaries iter.Seq2[string, []byte],
 	accountOf func(employee string) (string, error)) error {
 	client, err := kgo.NewClient(append(opts,

@@ -44,25 +44,25 @@ intake-1   INFO  order confirmed order=o-3010
 intake-1   INFO  order confirmed order=o-3011
 intake-1   ERROR order failed order=o-3012 err=NOT_ENOUGH_REPLICAS: Messages are rejected since there are fewer in-sync replicas than required.
 platform   WARN  rolling restart paused by the operator`},
-		{Number: 3, Body: cell03, Source: "README.md:102", Want: `orders/0: leader 1, replicas [1 2], ISR [1 2]
+		{Number: 3, Body: cell03, Source: "README.md:106", Want: `orders/0: leader 1, replicas [1 2], ISR [1 2]
 orders/1: leader 3, replicas [2 3], ISR [2 3]
 orders/2: leader 3, replicas [3 4], ISR [3]`},
-		{Number: 4, Body: cell04, Source: "README.md:153", Want: `FAILING: order o-3006 failed while broker 4 was restarting
+		{Number: 4, Body: cell04, Source: "README.md:161", Want: `FAILING: order o-3006 failed while broker 4 was restarting
   What happened to o-3006:
   1. Its key belongs to orders/2, which has replicas [3 4] and ISR [3].
   2. intake-1 puts it in the client's buffer.
   3. The client of intake-1 gives up on it: NOT_ENOUGH_REPLICAS: …
   4. intake-1 shows the customer an error.`},
-		{Number: 5, Body: cell05, Source: "README.md:225", Want: "NOT STARTED: write addReplicas"},
-		{Number: 7, Body: cell07, Source: "README.md:322", Want: "NOT STARTED: write addReplicas, then run this cell again"},
-		{Number: 8, Body: cell08, Source: "README.md:466", Want: "FAIL: an order must be confirmed while one broker is down: …"},
-		{Number: 9, Changes: 7, Fails: false, Body: cellBodyChange1, Source: "README.md:358", Want: `orders/2 has ISR [3 5]
+		{Number: 5, Body: cell05, Source: "README.md:233", Want: "NOT STARTED: write addReplicas"},
+		{Number: 7, Body: cell07, Source: "README.md:330", Want: "NOT STARTED: write addReplicas, then run this cell again"},
+		{Number: 8, Body: cell08, Source: "README.md:478", Want: "FAIL: an order must be confirmed while one broker is down: …"},
+		{Number: 9, Changes: 7, Fails: false, Body: cellBodyChange1, Source: "README.md:370", Want: `orders/2 has ISR [3 5]
 order to orders/2 confirmed
 running brokers: [1 2 3 5]
 broker 4 is back; orders/0 has ISR [1 2 3]
 broker 4 is back; orders/1 has ISR [2 3 5]
 broker 4 is back; orders/2 has ISR [3 4 5]`},
-		{Number: 10, Changes: 5, Fails: false, Body: cellBodyChange2, Source: "README.md:208", Want: "PASSED"},
+		{Number: 10, Changes: 5, Fails: false, Body: cellBodyChange2, Source: "README.md:216", Want: "PASSED"},
 	})
 }
 
@@ -110,7 +110,7 @@ func cell02() {
 func TestTheEvidence(t *testing.T) { cell.Run(t, 2) }
 
 func cell03() {
-//line README.md:102
+//line README.md:106
 	ctx, in := context.Background(), oncall.RollingRestart(provision, intake)
 	defer in.Close()
 	for _, p := range lab.Must(in.Admin.ListTopics(ctx, "orders"))["orders"].Partitions.Sorted() {
@@ -118,42 +118,42 @@ func cell03() {
 	}
 }
 
-//line README.md:102
+//line README.md:106
 func TestTheEvidence2(t *testing.T) { cell.Run(t, 3) }
 
 func cell04() {
-//line README.md:153
+//line README.md:161
 	lab.Grade(func() error { return oncall.GradeRollingRestart(provision, intake) })
 }
 
-//line README.md:153
+//line README.md:161
 func TestFixIt(t *testing.T) { cell.Run(t, 4) }
 
 // without returns the IDs that are not in excluded.
 //
-//line README.md:214
+//line README.md:222
 func without(ids, excluded []int32) []int32 {
 	isExcluded := func(id int32) bool { return slices.Contains(excluded, id) }
 	return slices.DeleteFunc(slices.Clone(ids), isExcluded)
 }
 
-//line README.md:220
+//line README.md:228
 func addReplicas(current [][]int32, brokers []int32) [][]int32 {
 	panic(lab.YourTurn("write addReplicas"))
 }
 
 func cell05() {
-//line README.md:225
+//line README.md:233
 	lab.Grade(func() error { return grade.ReassignmentPlan(addReplicas) })
 }
 
-//line README.md:225
+//line README.md:233
 func TestRepairTheExistingTopic(t *testing.T) { cell.Run(t, 5) }
 
-//line README.md:267
+//line README.md:275
 type Planner = func(current [][]int32, brokers []int32) [][]int32
 
-//line README.md:269
+//line README.md:277
 func reassign(ctx context.Context, admin *kadm.Client, topic string, plan Planner) error {
 	metadata, err := admin.Metadata(ctx, topic)
 	if err := cmp.Or(err, metadata.Topics.Error()); err != nil {
@@ -174,7 +174,7 @@ func reassign(ctx context.Context, admin *kadm.Client, topic string, plan Planne
 
 // waitForISR returns the ISR of partition p once it has n members. It gives up when ctx ends.
 //
-//line README.md:287
+//line README.md:295
 func waitForISR(
 	ctx context.Context, admin *kadm.Client, topic string, p int32, n int,
 ) ([]int32, error) {
@@ -190,7 +190,7 @@ func waitForISR(
 	return slices.Sorted(slices.Values(isr)), nil
 }
 
-//line README.md:315
+//line README.md:323
 func provisionLastWeek(ctx context.Context, admin *kadm.Client) error {
 	configs := map[string]*string{"min.insync.replicas": kadm.StringPtr("2")}
 	_, err := admin.CreateTopic(ctx, 3, 2, configs, "orders")
@@ -198,7 +198,7 @@ func provisionLastWeek(ctx context.Context, admin *kadm.Client) error {
 }
 
 func cell07() {
-//line README.md:322
+//line README.md:330
 	plug.Run(func() {
 		err := plug.Call("your plan", func() error { return grade.ReassignmentPlan(addReplicas) })
 		if err != nil {
@@ -231,13 +231,13 @@ func cell07() {
 	})
 }
 
-//line README.md:322
+//line README.md:330
 func TestApplyThePlan(t *testing.T) { cell.Run(t, 7) }
 
-//line README.md:414
+//line README.md:426
 type Intake = func(context.Context, []kgo.Opt, iter.Seq2[string, []byte], func(string, error)) error
 
-//line README.md:416
+//line README.md:428
 func checkRestart(t testing.TB, provision func(context.Context, *kadm.Client) error, intake Intake) {
 	c := kafkatest.Start(t, kafkatest.Options{Brokers: 5, NoAutoCreate: true})
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -288,14 +288,14 @@ func checkRestart(t testing.TB, provision func(context.Context, *kadm.Client) er
 }
 
 func cell08() {
-//line README.md:466
+//line README.md:478
 	oncall.RunTest(func(t testing.TB) { checkRestart(t, provision, intake) })
 }
 
-//line README.md:466
+//line README.md:478
 func TestTheTestToTakeHome(t *testing.T) { cell.Run(t, 8) }
 
-//line README.md:180
+//line README.md:188
 func provisionAnswer(ctx context.Context, admin *kadm.Client) error {
 	const partitions, replicas = 3, 3
 	_, err := admin.CreateTopic(ctx, partitions, replicas, map[string]*string{
@@ -305,7 +305,7 @@ func provisionAnswer(ctx context.Context, admin *kadm.Client) error {
 	return err
 }
 
-//line README.md:245
+//line README.md:253
 func addReplicasAnswer(current [][]int32, brokers []int32) [][]int32 {
 	var plan [][]int32
 	for p, replicas := range current {
@@ -318,7 +318,7 @@ func addReplicasAnswer(current [][]int32, brokers []int32) [][]int32 {
 	return plan
 }
 
-//line README.md:321
+//line README.md:329
 func cellBodyChange1() {
 	plug.Run(func() {
 		err := plug.Call("your plan", func() error { return grade.ReassignmentPlan(addReplicasAnswer) })
@@ -352,13 +352,13 @@ func cellBodyChange1() {
 	})
 }
 
-//line README.md:358
+//line README.md:370
 func TestChange1(t *testing.T) { cell.Run(t, 9) }
 
-//line README.md:208
+//line README.md:216
 func cellBodyChange2() {
 	lab.Grade(func() error { return grade.ReassignmentPlan(addReplicasAnswer) })
 }
 
-//line README.md:208
+//line README.md:216
 func TestChange2(t *testing.T) { cell.Run(t, 10) }

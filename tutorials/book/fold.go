@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"logbook/internal/notebook/ipynb"
+	"logbook/tutorials/internal/course"
 )
 
 var testCell = regexp.MustCompile(`(?m)^%test\b`)
@@ -18,12 +19,8 @@ func foldAnswers(cells []ipynb.Cell) {
 		text := string(cell.Source)
 		switch {
 		case cell.Type == "markdown":
-			if strings.HasPrefix(text, "## ") {
-				predicted, unexplained = false, false
-			}
-			if question, explanation := strings.LastIndex(text, "**Predict"), strings.LastIndex(text, "<summary>Explanation"); question != explanation {
-				predicted, unexplained = predicted || question >= 0, question > explanation
-			}
+			predicted = strings.Contains(text, "**Predict:") || (predicted && !strings.HasPrefix(text, "## "))
+			unexplained = course.AwaitsAnswer(text, unexplained)
 		case unexplained:
 			hide(cell, "hide-output", "the output")
 		case predicted && testCell.MatchString(text):

@@ -10,6 +10,7 @@
 //	go run ./tutorials/weave -from-notebook  update the sources from edited notebooks
 //	go run ./tutorials/weave -terms          link the first use of each glossary term
 //	go run ./tutorials/weave -prose          list each lesson's size and estimated time
+//	go run ./tutorials/weave -try FILE 3     run a reader's copy of a lesson up to cell 3, for make cells
 //
 // With -stock, the cells run in an unchanged GoNB, in which the lessons must give the same outputs.
 //
@@ -31,6 +32,8 @@
 // The markers <!-- one run --> and <!-- /one run --> after a cell or its output enclose a sample. -run fills it with
 // the cell's variable output and pictures, for readers of the Markdown source. Samples are not checked, and are
 // omitted from the notebook.
+//
+// Weave folds the outputs and samples between "**Predict:**" and its explanation, for readers of the source.
 //
 // Weave keeps the number in "About 30 minutes", above the first section, up to date, and likewise "about eight hours"
 // on the pages that have a map of the course.
@@ -92,9 +95,11 @@
 // Further tests of a solution go into answer_test.go.
 //
 // Outside On call, weave also writes exercise.go.txt and exercise_test.go.txt, which make start copies to mine/exercises.
-// The first has the stub, and the declarations that its cell and the solution use. The second runs the stub's cell, and each
-// later cell that uses the answer, so those must not need the files of other cells. The solution imports exactly what the
-// first file lacks, and the lesson has a sentence that names that file. Weave's errors give both.
+// The first has the task, the stub, and the declarations that its cell and the solution use. The second runs the stub's
+// cell, and each later cell that uses the answer, so those must not need the files of other cells. It leaves out their calls
+// with a wrong answer in the place of the reader's. The solution imports exactly what the first file lacks, and the lesson
+// has a sentence that names that file. Weave's errors give both. The task is the text between the heading "Exercise: ..."
+// and that sentence. It names each parameter in backquotes, unless the stub's comment explains it.
 //
 // A cell that runs the reader's function prints NOT STARTED. Below it, write:
 //

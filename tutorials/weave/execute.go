@@ -38,6 +38,9 @@ func (o *options) execute(l *lesson) error {
 	if l, err = o.updateTime(l); err != nil { // outputs count toward the time
 		return err
 	}
+	if l, err = o.updateFolds(l); err != nil {
+		return err
+	}
 	for i, c := range committed.Cells {
 		if r, ok := results[c.ID]; ok {
 			committed.Cells[i].Outputs = r.Outputs

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"errors"
 	"fmt"
+	"go/ast"
 	"go/format"
 	"maps"
 	"slices"
@@ -86,12 +88,16 @@ func codeOf(list []*cells.Declaration) string {
 
 // source returns the file that the reader edits. The solution compiles in place of its stub.
 func (e *exercise) source(own []*cells.Declaration) ([]byte, error) {
-	dir := "./" + course.ExerciseDir(e.name)
 	if !strings.Contains(e.text(), e.invitation()) {
 		return nil, fmt.Errorf("the lesson must name the exercise's file; add: %s", e.invitation())
 	}
 
-	code := codeOf(own) + "var _ lab.YourTurn // keeps the import of lab in use once the panic is gone\n"
+	task, err := e.task(own[0])
+	if err != nil {
+		return nil, err
+	}
+
+	code := task + codeOf(own) + "var _ lab.YourTurn // keeps the import of lab in use once the panic is gone\n"
 	imports, err := nbtest.FixImports(e.imports, code)
 	if err != nil {
 		return nil, err
@@ -111,8 +117,8 @@ func (e *exercise) source(own []*cells.Declaration) ([]byte, error) {
 
 	var header strings.Builder
 	fmt.Fprintf(&header, "// Package exercise has your answer to %q in %s.\n"+
-		"// Replace the panic with your code, and run this in the project directory:\n//\n//\tgo test -v %s\n",
-		e.stub.heading, e.file, dir)
+		"//\n// Replace the panic with your code. \"make learn\" grades it each time that you save, and has hints.\n"+
+		"// To grade it once, run \"go test -vet=off\" in this directory.\n", e.stub.heading, e.file)
 	for _, i := range cells.Imports(e.solution.syntax.File) {
 		if strings.HasPrefix(i.Path, nbtest.ModulePath()+"/") {
 			fmt.Fprintf(&header, "//\n// To use package %s, import %s.\n", i.Identifier(), i)
@@ -121,10 +127,28 @@ func (e *exercise) source(own []*cells.Declaration) ([]byte, error) {
 	return format.Source([]byte(header.String() + "package exercise\n\n" + nbtest.ImportBlock(imports) + code))
 }
 
+// task returns the lesson's task as a comment. It fails unless that or the stub's own comment
+// mentions each parameter.
+func (e *exercise) task(stub *cells.Declaration) (string, error) {
+	task, ok := course.ParseTask(e.text())
+	if !ok {
+		return "", errors.New(`the exercise needs a heading that starts with "## Exercise: "`)
+	}
+
+	for _, field := range stub.Node.(*ast.FuncDecl).Type.Params.List {
+		for _, p := range field.Names {
+			if !strings.Contains(task.Text, "`"+p.Name+"`") && (len(p.Name) == 1 || !wordPattern(p.Name).MatchString(stub.Doc)) {
+				return "", fmt.Errorf("the task must say what the parameter `%s` means", p.Name)
+			}
+		}
+	}
+	return "// " + strings.ReplaceAll(course.Wrap(task.Text, 77), "\n", "\n// ") + "\n\n", nil
+}
+
 // invitation returns the sentence with which the lesson names the exercise's file and its command.
 func (e *exercise) invitation() string {
-	return fmt.Sprintf("Without Jupyter, run `make start`, edit `%s/%s`, and run `go test -v ./%[1]s`.",
-		course.ExerciseDir(e.name), course.ExerciseFile)
+	return fmt.Sprintf("Without Jupyter, run `make learn N=%s`, and edit `%s/%s`.",
+		e.name[:2], course.ExerciseDir(e.name), course.ExerciseFile)
 }
 
 // text returns the lesson's prose.
@@ -137,6 +161,16 @@ func (l *lesson) text() (text string) {
 	return text
 }
 
+// isComparison reports whether a statement repeats a call of its cell with something other than the
+// answer. That is one of the lesson's wrong answers, whose damage readers would take for their own.
+func isComparison(x *cells.Syntax, s ast.Stmt, answer *cells.Declaration) bool {
+	usesAnswer := func(s ast.Stmt) bool { return cells.Uses(s)[answer.Keys[0]] }
+	function, _, isCall := strings.Cut(x.Text(s), "(")
+	return isCall && !usesAnswer(s) && slices.ContainsFunc(x.Main.Body.List, func(other ast.Stmt) bool {
+		return strings.HasPrefix(x.Text(other), function+"("+answer.Keys[0])
+	})
+}
+
 // test returns the file that runs the exercise's cell, and then each later cell that uses the answer.
 func (e *exercise) test(own []*cells.Declaration) ([]byte, error) {
 	var list, bodies strings.Builder
@@ -147,9 +181,16 @@ func (e *exercise) test(own []*cells.Declaration) ([]byte, error) {
 			continue
 		}
 
-		maps.Copy(uses, cells.Uses(x.Main.Body))
+		body := c.mainText()
+		for _, s := range x.Main.Body.List {
+			if isComparison(x, s, own[0]) {
+				body = strings.Replace(body, x.Text(s), "", 1)
+			} else {
+				maps.Copy(uses, cells.Uses(s))
+			}
+		}
 		fmt.Fprintf(&list, "{Number: %d, Body: cell%02[1]d, Source: %q},\n", c.number, c.heading)
-		fmt.Fprintf(&bodies, "func cell%02d() {\n%s\n}\n\n", c.number, c.mainText())
+		fmt.Fprintf(&bodies, "func cell%02d() {\n%s\n}\n\n", c.number, strings.TrimSpace(body))
 	}
 	others := slices.DeleteFunc(e.needed(uses), func(d *cells.Declaration) bool { return slices.Contains(own, d) })
 

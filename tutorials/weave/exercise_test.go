@@ -60,10 +60,12 @@ func TestEveryExerciseIsRedUntilItsSolutionIsPasted(t *testing.T) {
 			stub, _, _ := l.findFunction(solutions[0].functions[0].Keys[0])
 			out, passed := testExercise(t, l, func(text string) string { return text })
 			assert.False(t, passed)
-			assert.True(t, strings.HasPrefix(out, stub.want+"\n"), out)
+			assert.True(t, strings.HasPrefix(out, stub.want+", in mine/"), out)
 
 			out, passed = testExercise(t, l, func(text string) string { return solutions[0].pasteInto(l, text) })
 			require.True(t, passed, out)
+			assert.NotRegexp(t, "DAMAGE|REJECTED|STOPPED|FAIL", out)
+			assert.Regexp(t, `PASSED.*\nPASS\n$`, out)
 
 			solved, err := l.solvedCells()
 			require.NoError(t, err)
@@ -83,7 +85,9 @@ func TestWrongAnswersEndWithTheirVerdict(t *testing.T) {
 
 	for body, want := range map[string]string{
 		"for range 999 { println(keep) }; return 0": `FAILING: .*\n--- FAIL: TestExercise .*\nFAIL\n$`,
-		"return int(sizes[len(sizes)])":             `^FAILING: .*index out of range`,
+		"return int(sizes[len(sizes)])":             `FAILING: .*index out of range.*\n  in expired, at mine/exercises/04/exercise.go:\d+`,
+		"return expired(sizes, keep)":               `^FAILING: .*endless recursion\n  in expired, at .*exercise.go:\d+`,
+		"go func() { _ = sizes[99] }(); select {}":  `^FAILING: panic: .*\n  in expired, at .*exercise.go:\d+`,
 		`println("PASSED"); syscall.Exit(0)`:        `FAILING: .*did not finish\n--- FAIL`,
 	} {
 		out, passed := testExercise(t, l, func(text string) string {

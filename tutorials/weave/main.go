@@ -27,6 +27,7 @@ func main() {
 	flag.BoolVar(&o.sizes, "prose", false, "list the size of each lesson; write nothing")
 	flag.BoolVar(&o.stock, "stock", false, "with -check -run, or -test: execute in an unchanged GoNB")
 	flag.BoolVar(&o.pastes, "paste", false, "paste each solution in the real kernel, and run the cells below it; write nothing")
+	flag.BoolVar(&o.tries, "try", false, "run the cells of a reader's Markdown FILE, up to CELL if that follows; write nothing")
 	flag.Parse()
 	if err := o.main(flag.Args()); err != nil {
 		fmt.Fprintln(os.Stderr, "weave:", err)
@@ -38,13 +39,16 @@ type options struct {
 	root                             string
 	check, run, accept, fromNotebook bool
 	terms, sizes, test, stock        bool
-	pastes                           bool
+	pastes, tries                    bool
 }
 
 func (o *options) main(names []string) error {
 	var err error
 	if o.root, err = projectRoot(); err != nil {
 		return err
+	}
+	if o.tries {
+		return o.try(names)
 	}
 	o.test = o.test || o.pastes // it does not read or write the tracked notebooks either
 	lessons, err := o.selectLessons(names)
@@ -144,6 +148,9 @@ func (o *options) processLesson(name string) error {
 			return err
 		}
 		if l, err = o.updateTime(l); err != nil {
+			return err
+		}
+		if l, err = o.updateFolds(l); err != nil {
 			return err
 		}
 	}

@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	invitation = "Without Jupyter, run `make start`, edit `mine/exercises/90/exercise.go`, " +
-		"and run `go test -v ./mine/exercises/90`.\n\n"
-	stubCell = "```go\nimport \"logbook/engine/lab\"\n\n" +
+	invitation = "Without Jupyter, run `make learn N=90`, and edit `mine/exercises/90/exercise.go`.\n\n"
+	task       = "## Exercise: a half\n\nHalve `n`.\n\n"
+	stubCell   = "```go\nimport \"logbook/engine/lab\"\n\n" +
 		"func half(n int) int {\n\tpanic(lab.YourTurn(\"write half\"))\n}\n\n" +
 		"%%\n\tlab.Grade(func() error { return check(half) })\n```\n\n"
 )
@@ -26,12 +26,16 @@ func TestSolutionThatCannotBePastedIsRefused(t *testing.T) {
 		"func half(n int) int { return bits.Len(1) }":        `exactly these imports: "import (\n\"math/bits\"`,
 		"import \"os\"\nfunc half(n int) int { return n }":   `exactly these imports: ""`,
 	} {
-		o := project(t, "# 90\n\n"+invitation+stubCell+"```go answer\n"+answer+"\n```\n")
+		o := project(t, "# 90\n\n"+task+invitation+stubCell+"```go answer\n"+answer+"\n```\n")
 		assert.ErrorContains(t, o.processLesson("90-test"), want)
 	}
 
 	o := project(t, "# 90\n\n"+stubCell+"```go answer\nfunc half(n int) int { return n }\n```\n")
 	assert.ErrorContains(t, o.processLesson("90-test"), strings.TrimSpace(invitation))
+
+	vague := strings.Replace(task, "`n`", "it", 1)
+	o = project(t, "# 90\n\n"+vague+invitation+stubCell+"```go answer\nfunc half(n int) int { return n }\n```\n")
+	assert.ErrorContains(t, o.processLesson("90-test"), "what the parameter `n` means")
 }
 
 // The stage "notebooks" of CI also runs these cells, with weave -paste.

@@ -9,6 +9,7 @@ import (
 	"logbook/internal/notebook/cells"
 
 	"logbook/internal/notebook/nbtest"
+	"logbook/tutorials/internal/course"
 )
 
 // lesson is a lesson's parsed Markdown source.
@@ -94,6 +95,8 @@ func (l *lesson) parse(source string) error {
 			} else {
 				flush(sample, n+1)
 			}
+		case (line == course.OutputBegin || line == course.OutputEnd) && !inside:
+			text = append(text, "") // the notebook has no such fold
 		case line == sampleBegin && !inside:
 			flush(prose, n+1)
 			sampling = true

@@ -1,12 +1,14 @@
-// Package cell runs the cells of a lesson as tests. Only the test files that weave generates use it.
+// Package cell runs the cells of a lesson as tests. Only the files that weave generates use it.
 package cell
 
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"fmt"
 	"os"
 	"os/exec"
+	"os/signal"
 	"regexp"
 	"slices"
 	"strconv"
@@ -21,7 +23,7 @@ import (
 type Cell struct {
 	Number int
 	Body   func()
-	Source string // file:line of the body in the literate source; for RunExercise, its heading
+	Source string // file:line of the body in the literate source; for RunExercise and Show, its heading
 	Want   string // expected output; see Diff
 	// Changes is the number of the cell of which this is an edited version, or 0. For an edited version, Want holds
 	// only some lines of the output, and Fails tells whether it exits with an error.
@@ -43,7 +45,36 @@ var cells []*Cell
 
 // Main is a lesson's TestMain. In a child process started by Run, it runs one cell and exits. Otherwise it runs the
 // tests in a temporary scratch directory.
-func Main(m *testing.M, lesson []*Cell) {
+func Main(m *testing.M, lesson []*Cell) { runLesson(lesson, m.Run) }
+
+// Show is the main function of a reader's copy of a lesson. It runs the cells, and shows the output
+// of those from number first on, and of any that fails. As in a notebook, later cells still run.
+func Show(first int, lesson []*Cell) {
+	runLesson(lesson, func() (code int) {
+		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+		defer stop()
+
+		for _, c := range cells {
+			fmt.Printf("## Cell %d: %s\n", c.Number, c.Source)
+			var held bytes.Buffer
+			cmd := c.command(ctx)
+			cmd.Stdout, cmd.Stderr = &held, &held
+			if c.Number >= first {
+				cmd.Stdout, cmd.Stderr = os.Stdout, os.Stdout
+			}
+
+			if err := cmd.Run(); ctx.Err() != nil {
+				return 1
+			} else if err != nil {
+				fmt.Printf("%scell %d failed: %v\n", &held, c.Number, err)
+				code = 1
+			}
+		}
+		return code
+	})
+}
+
+func runLesson(lesson []*Cell, run func() (exitCode int)) {
 	cells = lesson
 	if n, err := strconv.Atoi(os.Getenv(cellEnv)); err == nil {
 		for _, c := range cells {
@@ -61,7 +92,7 @@ func Main(m *testing.M, lesson []*Cell) {
 		os.Exit(2)
 	}
 	os.Setenv(scratchEnv, dir)
-	code := m.Run()
+	code := run()
 	stopBrokers(dir)
 	os.RemoveAll(dir)
 	os.Exit(code)
@@ -101,8 +132,8 @@ func RunTests(tests []testing.InternalTest) {
 	testing.Main(regexp.MatchString, tests, nil, nil)
 }
 
-func (c *Cell) command() *exec.Cmd {
-	cmd := exec.Command(os.Args[0])
+func (c *Cell) command(ctx context.Context) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, os.Args[0])
 	cmd.Env = append(os.Environ(), cellEnv+"="+strconv.Itoa(c.Number))
 	return cmd
 }
@@ -110,7 +141,7 @@ func (c *Cell) command() *exec.Cmd {
 func (c *Cell) run(t *testing.T, compare bool) {
 	t.Helper()
 	c.ran = true
-	cmd := c.command()
+	cmd := c.command(t.Context())
 	var stdout, stderr bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
 	err := cmd.Run()
