@@ -50,12 +50,12 @@ SEEDS ?= 2000
 CHAOS ?= 10m
 
 .DEFAULT_GOAL := help
-.PHONY: help notebook rerun phase start exercise broker lessons reset test test-all test-race test-exhaustive test-portable test-stalls test-kernel test-jupyterlab test-newest playground test-playground test-webkit test-firefox lint-js js-tools
+.PHONY: help notebook rerun phase start learn cells step exercise broker lessons reset test test-all test-race test-exhaustive test-portable test-stalls test-kernel test-jupyterlab test-newest playground test-playground test-webkit test-firefox lint-js js-tools
 .PHONY: kernel need-go check vet-darwin cross packages book kafka lint pins pin-go need-gcc tools install-kernel linter weave unweave
 .PHONY: bench compare crash mutants simulate swarm chaos upgrade judges fuzz module clean
 
 # The groups of make help. Every other target is for contributors.
-FOR_LEARNERS = notebook rerun test start lessons exercise reset broker phase playground install-kernel clean help
+FOR_LEARNERS = notebook learn cells step lessons start reset broker exercise rerun test phase playground install-kernel clean help
 FOR_RELEASES = packages book bench upgrade chaos crash simulate swarm judges pins pin-go module
 help: ## list the targets
 	@awk -F ':.*## ' -v learners='$(FOR_LEARNERS)' -v releases='$(FOR_RELEASES)' ' \
@@ -81,7 +81,7 @@ rerun: ## run the notebooks of DIR=PATH, save their outputs and regenerate their
 	@tools/need python3
 	@$(PYTHON3) notebooks/kernel/rerun.py
 
-# The lesson for make exercise, reset, weave and unweave, for example: make exercise N=04
+# The lesson for make learn, cells, step, reset, weave and unweave, for example: make step N=04
 N ?=
 LESSONS = "$(BUILD)/bin/lessons"
 BUILD_LESSONS = tools/need go && $(GO) build -o $(LESSONS) ./tutorials/track/cmd/lessons
@@ -91,11 +91,24 @@ start: ## create mine/, with your copies of the notebooks and exercises, and the
 	@$(BUILD_LESSONS)
 	@$(LESSONS) start
 
+learn: ## do the exercises in your editor, graded on each save; N=04 chooses one
+	@test -x $(LESSONS) || echo "building the lessons command (up to a minute, the first time)"
+	@$(BUILD_LESSONS)
+	@$(LESSONS) learn $(N)
+
+cells: ## run a lesson in mine/lessons without Jupyter, for example: make cells N=04 CELL=3
+	@test -n "$(N)" || { echo "which lesson? for example: make cells N=04 CELL=3"; exit 2; }
+	@test -x "$(BUILD)/bin/weave" || echo "building the tools that run cells (up to a minute, the first time)"
+	@$(BUILD_LESSONS)
+	@$(LESSONS) cells $(N) $(CELL)
+
 # Failing checks (status 1) are a result, so make fails only if the grader cannot run.
-exercise: ## grade your code for lesson N, for example: make exercise N=04
-	@test -n "$(N)" || { echo "which lesson? for example: make exercise N=04"; exit 2; }
+step: ## grade the build step (Build it) of lesson N, for example: make step N=04
+	@test -n "$(N)" || { echo "which lesson's build step? for example: make step N=04 (for the exercises, run make learn)"; exit 2; }
 	@$(BUILD_LESSONS)
 	@$(LESSONS) judge $(N) || test $$? -eq 1
+
+exercise: step ## the earlier name of make step; the exercises are in make learn
 
 # Not ?=, since a PORT in the environment is meant for another program.
 PORT = 9092
@@ -103,7 +116,7 @@ broker: ## serve your own broker, from mine/, on port 9092 or PORT
 	@$(BUILD_LESSONS)
 	@$(LESSONS) serve "$(PORT)"
 
-lessons: ## show your progress, and your next exercise
+lessons: ## show your progress in the exercises and the build steps
 	@$(BUILD_LESSONS)
 	@$(LESSONS)
 

@@ -102,6 +102,13 @@ func TestExerciseCountsEitherWay(t *testing.T) {
 	next, ok := Next(lessons)
 	require.True(t, ok)
 	assert.Equal(t, "mine/exercises/03/exercise.go", next.File)
+
+	for i, want := range map[int]Verdict{1: {Passed, "^$"}, 2: {NotBegun, "^NOT STARTED: a$"}, 4: {Failing, "(?s)^mine/.*not compile$"}} {
+		got, err := GradeFile(t.Context(), root, lessons[i], false)
+		require.NoError(t, err)
+		assert.Equal(t, want.State, got.State)
+		assert.Regexp(t, want.Output, got.Output)
+	}
 }
 
 func TestLinkToASolutionNamesItsLaterSteps(t *testing.T) {

@@ -19,6 +19,8 @@ type Lesson struct {
 	Path          string // the notebook that Exercise was read from
 	HasExercise   bool
 	File          string // the Go file in which the exercise can be done instead, or ""
+	IsEdited      bool   // the reader has changed File
+	Page          string // its Markdown source, or ""
 }
 
 var heading = regexp.MustCompile(`(?m)^# \d\d (.+)$`)
@@ -43,9 +45,13 @@ func Lessons(root string) (out []Lesson, err error) {
 			continue
 		}
 		l := Lesson{Number: name[:2], Title: name[3:], Exercise: NotBegun, Path: filepath.ToSlash(filepath.Join(mine, name+".ipynb"))}
+		l.Page = source
 		l.HasExercise = strings.Contains(string(data), "lab.YourTurn(") || course.OnCall.Has(name)
 		if _, err := os.Stat(filepath.Join(root, course.ExerciseTemplate(name, course.ExerciseFile))); err == nil {
 			l.File = course.ExerciseDir(name) + "/" + course.ExerciseFile
+			if answer, err := os.ReadFile(filepath.Join(root, l.File)); err == nil {
+				_, l.IsEdited = sourceVersion(answer)
+			}
 		}
 		if m := heading.FindSubmatch(data); m != nil {
 			l.Title = string(m[1])

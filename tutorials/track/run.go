@@ -121,7 +121,7 @@ func runStep(ctx context.Context, root string, s Step) (Result, error) {
 
 // event is a line of go test -json.
 type event struct {
-	Action, Package, Test, Output string
+	Action, Package, Test, Output, OutputType string
 }
 
 var (

@@ -49,7 +49,7 @@ func describeUnsolved(r Result) string {
 	if i := slices.IndexFunc(r.Checks, func(c Check) bool { return c.State != Passed }); i >= 0 {
 		cause = r.Checks[i].Message
 	}
-	return fmt.Sprintf("step %s does not pass.\n  %s\nTo check it again, run: make exercise N=%[1]s", r.Step.Lesson, strings.ReplaceAll(cause, "\n", "\n  "))
+	return fmt.Sprintf("step %s does not pass.\n  %s\nTo check it again, run: make step N=%[1]s", r.Step.Lesson, strings.ReplaceAll(cause, "\n", "\n  "))
 }
 
 // buildBroker builds mine/serve and returns the program's path. It first copies the starter if mine predates it.

@@ -79,7 +79,7 @@ func TestServeNamesTheUnsolvedStep(t *testing.T) {
 	dir := newReader(t)
 	err := Serve(t.Context(), dir, "0", io.Discard)
 	require.ErrorContains(t, err, "step 08 does not pass.\n  your turn: write Serve in broker.go")
-	require.ErrorContains(t, err, "make exercise N=08")
+	require.ErrorContains(t, err, "make step N=08")
 
 	solve(t, dir, "broker")
 	require.ErrorContains(t, Serve(t.Context(), dir, "0", io.Discard), "write Open in log.go")

@@ -33,7 +33,7 @@ func Root(dir string) (string, error) {
 }
 
 // Start copies what a reader begins with to the folder mine: starters of all parts, the files of the
-// exercises, and the lessons' notebooks without their outputs.
+// exercises, and the lessons' notebooks and Markdown without their outputs.
 //
 // It replaces an existing file only if that is an unedited copy of a lesson that has since changed.
 // Copies of renamed lessons get their current names, and links to moved files and imports of a
@@ -53,7 +53,7 @@ func Start(root string) (created []string, err error) {
 		}
 		created = append(created, filepath.ToSlash(filepath.Join(mine, f.to)))
 	}
-	if err := updateImports(root, now, ".go", ".go.txt", ".ipynb"); err != nil {
+	if err := updateImports(root, now, ".go", ".go.txt", ".ipynb", ".md"); err != nil {
 		return created, err
 	}
 	return created, repairLinks(root, now)
@@ -69,7 +69,7 @@ func Started(root string) bool {
 // returns the restored files. A part that earlier steps also extended is restored to the snapshot of
 // the latest one that passed. Replaced files are moved to mine/old.
 //
-// If lesson is not a number but a notebook's name, or an exercise's directory such as exercises/04,
+// If lesson is not a number but a notebook's name, exercises/04 or lessons/04,
 // only that is restored. A lesson that is now part of another has nothing to restore: its copy is
 // only moved.
 func Reset(root, lesson string, now time.Time) (restored []string, err error) {
@@ -90,6 +90,9 @@ func Reset(root, lesson string, now time.Time) (restored []string, err error) {
 		own := strings.HasPrefix(f.to, lesson+"-") || f.to == lesson+".ipynb"
 		if dir := f.exercise(); dir != "" {
 			own = dir == lesson || path.Base(dir) == lesson
+		}
+		if f.isText() {
+			own = strings.TrimPrefix(lesson, "lessons/") == filepath.Base(f.to)[:2] || lesson == filepath.ToSlash(f.to)
 		}
 		part := isStep && filepath.Dir(f.to) == step.Part
 		known = known || own
@@ -190,7 +193,7 @@ func starterFiles(root string) (out []starterFile) {
 		}
 		out = append(out, starterFile{from, filepath.Base(from), strings.NewReplacer("](images/", "](../notebooks/images/")})
 	}
-	return append(out, exerciseFiles(root)...)
+	return slices.Concat(out, exerciseFiles(root), textFiles(root))
 }
 
 // isCourseNotebook tells the project's notebooks from those that a reader saved next to them.
@@ -210,7 +213,10 @@ func (f starterFile) keepsOutputs() bool { return f.to == "contents.ipynb" }
 func (f starterFile) content() ([]byte, error) {
 	data, err := os.ReadFile(f.from)
 	if f.exercise() != "" {
-		return withVersion(data), err
+		return withVersion(data, false), err
+	}
+	if f.isText() {
+		return withVersion(readersText(filepath.Base(f.to)[:2], data), true), err
 	}
 
 	generated := !ipynb.Edited(data)
@@ -224,11 +230,11 @@ func (f starterFile) content() ([]byte, error) {
 	return data, nil
 }
 
-// supersedes reports whether path is an unedited copy of another version of f, which is a notebook
-// or a file of an exercise.
+// supersedes reports whether path is an unedited copy of another version of f, which is a notebook,
+// a lesson's text or a file of an exercise.
 func (f starterFile) supersedes(path string) bool {
 	old, err := os.ReadFile(path)
-	if f.exercise() != "" {
+	if f.exercise() != "" || f.isText() {
 		_, isEdited := sourceVersion(old)
 		return !isEdited && !f.same(path)
 	}

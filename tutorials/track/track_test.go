@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -34,7 +35,7 @@ func newProject(t *testing.T) string {
 	t.Helper()
 	testcache.DependOnCheckout()
 	dir := filepath.Join(t.TempDir(), "courses [2026]")
-	for _, f := range starterFiles(root) {
+	for _, f := range slices.DeleteFunc(starterFiles(root), starterFile.isText) {
 		name, err := filepath.Rel(root, f.from)
 		require.NoError(t, err)
 		writeFile(t, filepath.Join(dir, name), readFile(t, f.from))

@@ -24,11 +24,10 @@ func lessonsCommand(o *globalFlags) *cobra.Command {
 	}
 	cmd := &cobra.Command{
 		Use: "lessons", Short: "Show your progress in the course and grade your work", Args: checkArgs(cobra.NoArgs),
-		Long: `Lessons runs every grader and lists your progress on each lesson's exercise and on the part it adds
-to your own system. An exercise counts in mine/exercises, or in its notebook as last saved.
+		Long: `Lessons runs every grader and lists your progress on each lesson's exercise and on its longer
+build step. An exercise counts in mine/exercises, or in its notebook as last saved.
 
-Your code and notebook copies live in the mine/ directory of the checkout, which git ignores. Create
-it with logbook lessons start.`,
+Your work is in the mine/ directory of the checkout, which git ignores.`,
 		Example: `  logbook lessons start
   logbook lessons judge 04
   logbook lessons`,
@@ -39,9 +38,14 @@ it with logbook lessons start.`,
 		Use: "start", Short: "Create mine/ with the starter code, the exercises and copies of the notebooks", Args: checkArgs(cobra.NoArgs),
 		RunE: run("start"),
 	}, rules{connects: toNothing}), withRules(&cobra.Command{
-		Use: "judge LESSON", Short: "Grade your implementation for one lesson", Args: checkArgs(cobra.ExactArgs(1)),
-		Long: `Judge runs a lesson's grader against your code. It explains each failed check, usually with the
-shortest sequence of events that reproduces it.
+		Use: "learn [LESSON]", Short: "Do the exercises in your editor, graded on each save", Args: checkArgs(cobra.MaximumNArgs(1)),
+		RunE: run("learn"),
+	}, rules{connects: toNothing}), withRules(&cobra.Command{
+		Use: "cells LESSON [CELL]", Short: "Run a lesson in mine/lessons up to a cell, without Jupyter", Args: checkArgs(cobra.RangeArgs(1, 2)),
+		RunE: run("cells"),
+	}, rules{connects: toNothing}), withRules(&cobra.Command{
+		Use: "judge LESSON", Short: "Grade the build step of a lesson", Args: checkArgs(cobra.ExactArgs(1)),
+		Long: `Judge explains each failed check, usually with the shortest sequence of events that reproduces it.
 
 The exit code is 1 if a check failed, and 2 if the grader could not run.`,
 		RunE: run("judge"),
@@ -59,7 +63,7 @@ const lessonsProgram = "tutorials/track/cmd/lessons"
 func runLessons(cmd *cobra.Command, dir string, json bool, args ...string) error {
 	failed := exitFailed
 	if len(args) > 0 && args[0] == "judge" {
-		// "logbook lessons judge" reserves exit code 1 for a wrong exercise solution, so any other failure exits with 2.
+		// "logbook lessons judge" reserves exit code 1 for a wrong build step, so any other failure exits with 2.
 		failed = exitUsage
 	}
 	root, err := findCheckout(dir)
@@ -88,6 +92,9 @@ func runLessons(cmd *cobra.Command, dir string, json bool, args ...string) error
 	p.Cancel = func() error { return p.Process.Signal(os.Interrupt) } // lets it stop its go test
 	var stdout, stderr bytes.Buffer
 	p.Stdout, p.Stderr = &stdout, &stderr
+	if len(args) > 0 && (args[0] == "learn" || args[0] == "cells") {
+		p.Stdin, p.Stdout = os.Stdin, os.Stdout // learn needs the terminal itself
+	}
 	err = p.Run()
 	_, _ = stdout.WriteTo(cmd.OutOrStdout()) // main reports a failure
 

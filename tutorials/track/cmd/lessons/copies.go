@@ -36,8 +36,8 @@ func start(root string, print printer) error {
 		}
 		fmt.Fprintf(w, "created or updated %d %s in mine; files that you edited were not changed\n",
 			len(made), files)
-		fmt.Fprintln(w, "the first exercise: edit mine/exercises/01/exercise.go, and run: go test -v ./mine/exercises/01")
-		fmt.Fprintln(w, "to build your own log too: edit mine/frames/frames.go, and run: make exercise N=01")
+		fmt.Fprintln(w, "to do the exercises, run: make learn")
+		fmt.Fprintln(w, "for the first build step, edit mine/frames/frames.go, and run: make step N=01")
 	})
 }
 

@@ -1,7 +1,10 @@
-// Lessons shows the reader's progress and grades the steps of the build track. The command "logbook lessons" builds
-// and runs it.
+// Lessons shows the reader's progress, and grades the exercises and the build steps. The command
+// "logbook lessons" builds and runs it.
 //
-//	lessons [-project DIR] [-json] [start | judge LESSON | reset LESSON | serve PORT | phase N]
+//	lessons [-project DIR] [-json] [COMMAND]
+//
+// The commands are start, learn [LESSON], cells LESSON [CELL], judge LESSON, reset LESSON, serve PORT
+// and phase N.
 //
 // It exits with 0 on success, 1 on an error or a failed check, and 2 if the step could not be graded.
 // If a signal cuts it short, it ends by that signal.
@@ -35,7 +38,7 @@ func main() {
 	asJSON := flag.Bool("json", false, "print JSON")
 	flag.Parse()
 	ctx, stop := interrupt.Notify(context.Background())
-	err := run(ctx, *dir, flag.Args(), func(v any, text func(w io.Writer)) error {
+	err := run(ctx, *dir, flag.Args(), *asJSON, func(v any, text func(w io.Writer)) error {
 		if *asJSON {
 			return json.NewEncoder(os.Stdout).Encode(v)
 		}
@@ -67,7 +70,7 @@ type noVerdict struct{ error }
 
 type printer func(v any, text func(w io.Writer)) error
 
-func run(ctx context.Context, dir string, args []string, print printer) error {
+func run(ctx context.Context, dir string, args []string, asJSON bool, print printer) error {
 	command, lesson := "", ""
 	if len(args) > 0 {
 		command = args[0]
@@ -91,6 +94,10 @@ func run(ctx context.Context, dir string, args []string, print printer) error {
 		return list(ctx, root, print)
 	case command == "start" && len(args) == 1:
 		return start(root, print)
+	case command == "learn" && len(args) <= 2:
+		return learn(ctx, root, lesson, print, asJSON)
+	case command == "cells" && (len(args) == 2 || len(args) == 3):
+		return runCells(ctx, root, lesson, args[2:])
 	case command == "judge" && len(args) == 2:
 		return judge(ctx, root, lesson, print)
 	case command == "serve" && len(args) == 2:
@@ -100,7 +107,8 @@ func run(ctx context.Context, dir string, args []string, print printer) error {
 	case command == "reset" && len(args) == 2:
 		return reset(root, lesson, print)
 	}
-	return noVerdict{errors.New("usage: lessons [-project DIR] [-json] [start | judge LESSON | reset LESSON | serve PORT | phase N]")}
+	return noVerdict{errors.New("usage: lessons [-project DIR] [-json] " +
+		"[start | learn [LESSON] | cells LESSON [CELL] | judge LESSON | reset LESSON | serve PORT | phase N]")}
 }
 
 // list grades every step and prints the progress of all lessons.
@@ -154,23 +162,38 @@ func testPhase(ctx context.Context, root, number string) error {
 func judge(ctx context.Context, root, lesson string, print printer) error {
 	step, ok := track.StepOf(lesson)
 	if !ok {
-		return noVerdict{fmt.Errorf("lesson %q has no build step; choose one of %s", lesson, strings.Join(stepNumbers(), ", "))}
+		return noVerdict{fmt.Errorf("lesson %q has no build step; choose one of %s%s",
+			lesson, strings.Join(stepNumbers(), ", "), exerciseNotice(root, lesson))}
 	}
 	results, err := track.Judge(ctx, root, step)
 	if err != nil {
 		return noVerdict{err}
 	}
 	r := results[0]
-	if err := print(newStepJSON(r), func(w io.Writer) { describeStep(w, r) }); err != nil {
+	if err := print(newStepJSON(r), func(w io.Writer) {
+		fmt.Fprintf(w, "This grades the build step of lesson %s, in mine/%s.%s\n\n", lesson, step.Part, exerciseNotice(root, lesson))
+		describeStep(w, r)
+	}); err != nil {
 		return err
 	}
 	if len(r.Checks) == 0 {
-		return fmt.Errorf("%s: mine/%s does not compile", stateWord(r), r.Step.Part)
+		return fmt.Errorf("build step %s is %s: mine/%s does not compile", lesson, stateWord(r), r.Step.Part)
 	}
 	if r.State != track.Passed {
-		return fmt.Errorf("%s: %d of %d checks pass", stateWord(r), r.Held(), len(r.Checks))
+		return fmt.Errorf("build step %s is %s: %d of %d checks pass", lesson, stateWord(r), r.Held(), len(r.Checks))
 	}
 	return nil
+}
+
+// exerciseNotice returns lines that say where a lesson's exercise is, or "" if it has no such file.
+func exerciseNotice(root, number string) string {
+	lessons, _ := track.Lessons(root) // a damaged notebook does not keep a step from being graded
+	for _, l := range lessons {
+		if l.Number == number && l.File != "" {
+			return fmt.Sprintf("\nThe lesson's exercise is separate, in %s.\nTo grade that, run: make learn N=%s", l.File, number)
+		}
+	}
+	return ""
 }
 
 // stateWord describes a step's state. A step that is incomplete but fails no check is "in progress".
@@ -263,7 +286,7 @@ func lessonsJSON(lessons []track.Lesson, parts map[string]track.Result) []lesson
 func describeLessons(
 	w io.Writer, root string, lessons []track.Lesson, parts map[string]track.Result,
 ) {
-	fmt.Fprintf(w, "%-46s %-11s %s\n", "lesson", "exercise", "your system")
+	fmt.Fprintf(w, "%-46s %-11s %s\n", "lesson", "exercise", "build step")
 	for _, l := range lessons {
 		exercise, system := "-", ""
 		if l.HasExercise {
@@ -285,7 +308,7 @@ func describeLessons(
 
 	fmt.Fprintln(w, "\nAn exercise counts in mine/exercises, or in its notebook as last saved (Ctrl+S in JupyterLab).")
 	if len(parts) == 0 {
-		fmt.Fprintln(w, "to get your own copies, and the starter code of your own system: make start")
+		fmt.Fprintln(w, "to get your own copies, and the starter code of the build steps: make start")
 	} else if next, ok := track.Next(lessons); ok {
 		describeNext(w, next)
 	}
@@ -295,14 +318,14 @@ func describeNext(w io.Writer, l track.Lesson) {
 	fmt.Fprintf(w, "next: lesson %s, %s\n", l.Number, l.Title)
 	fmt.Fprintf(w, "  in JupyterLab:  %s\n", l.Path)
 	if l.File != "" {
-		fmt.Fprintf(w, "  in an editor:   %s, and then: go test -v ./%s\n", l.File, path.Dir(l.File))
+		fmt.Fprintf(w, "  in an editor:   %s, with: make learn\n", l.File)
 	}
 }
 
 func describeStep(w io.Writer, r track.Result) {
-	fmt.Fprintf(w, "lesson %s, mine/%s: %s\n\n", r.Step.Lesson, r.Step.Part, r.Step.What)
+	fmt.Fprintf(w, "build step %s: %s\n\n", r.Step.Lesson, r.Step.What)
 	if r.State == track.NotBegun && len(r.Checks) > 0 { // all checks have the same message
-		fmt.Fprintf(w, "  %-10s %s\n", stateLabel(track.NotBegun), r.Checks[0].Message)
+		fmt.Fprintf(w, "  %s: %s\n", stateLabel(track.NotBegun), r.Checks[0].Message)
 		return
 	}
 	word := map[track.State]string{track.Passed: "ok", track.Failing: "FAIL", track.NotBegun: "to do"}

@@ -7,7 +7,7 @@
 // Before you begin: how do you find the next offset after a restart? What can Open find if the power
 // failed during an append, and how can it tell? After a failed fsync, which bytes are on disk?
 //
-// Write Open and Append first. "make exercise N=02" gives a verdict on these two alone.
+// Write Open and Append first. "make step N=02" gives a verdict on these two alone.
 package log
 
 import (

@@ -11,7 +11,7 @@
 //
 // Before you begin: how can a follower recognize a response that it has already applied?
 //
-// Write New, Lead and Append first. "make exercise N=09" gives a verdict on these three alone.
+// Write New, Lead and Append first. "make step N=09" gives a verdict on these three alone.
 package replica
 
 import "logbook/tutorials/track/judge"
