@@ -97,6 +97,10 @@ func (l *limiter) closeRow(stream int) {
 		l.hasCrash = true
 		l.flush()
 		l.head = crashRows
+		if bytes.HasPrefix(r.text, []byte("fatal error: stack overflow")) {
+			l.show(stream, []byte("Look for endless recursion. These are the innermost calls:\n"))
+			l.head, l.isMuted = headRows, true
+		}
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"log"
 	"os"
 	"os/exec"
+	"runtime/debug"
 	"strings"
 	"testing"
 
@@ -19,6 +20,8 @@ func count(n int) {
 		fmt.Println(i)
 	}
 }
+
+func recurse() int { return recurse() + 1 } //nolint:staticcheck // the mistake under test
 
 // programs run in a process of their own, since they replace its descriptors.
 var programs = map[string]func(){
@@ -50,6 +53,11 @@ var programs = map[string]func(){
 		done := make(chan int)
 		go func() { panic("lost") }()
 		<-done
+	},
+	"recursion": func() {
+		debug.SetMaxStack(1 << 20)
+		Begin()
+		recurse()
 	},
 	"endless": func() {
 		end := Begin()
@@ -131,6 +139,12 @@ func TestLastWordsAreShown(t *testing.T) {
 	stdout, stderr = run(t, "crash")
 	assert.Contains(t, stdout, "\n100\n")
 	assert.Regexp(t, `(?s)^panic: lost\n.*screenful_test\.go`, stderr)
+}
+
+func TestEndlessRecursionFitsOnAScreen(t *testing.T) {
+	stdout, stderr := run(t, "recursion")
+	assert.Regexp(t, `(?s)endless recursion.*screenful\.recurse`, stderr)
+	assert.Less(t, strings.Count(stdout+stderr, "\n"), 30)
 }
 
 func TestCodeThatGoesOnPrintingDoesNotBuryTheVerdict(t *testing.T) {
