@@ -3,13 +3,10 @@
 package figure
 
 import (
-	"fmt"
 	"html"
 	"math"
-	"slices"
 	"strconv"
 	"strings"
-	"time"
 	"unicode"
 )
 
@@ -53,53 +50,4 @@ func Number(v float64) string {
 		return Integer(int64(math.Round(v)))
 	}
 	return strconv.FormatFloat(v, 'g', 6, 64)
-}
-
-// Forever is the duration of something that never ended.
-const Forever time.Duration = math.MaxInt64
-
-// Duration formats d with four significant digits.
-func Duration(d time.Duration) string {
-	if d == Forever {
-		return "forever"
-	}
-
-	precision := time.Nanosecond
-	for d.Abs()/precision >= 10_000 && precision < time.Second {
-		precision *= 10
-	}
-	return d.Round(precision).String()
-}
-
-// Durations describes a set of durations by its median, its maximum and, from 100 values on, its
-// 99th percentile.
-func Durations(values []time.Duration) string {
-	if len(values) == 0 {
-		return "none"
-	}
-
-	sorted := slices.Sorted(slices.Values(values))
-	n := len(sorted)
-	median, longest := Duration(Median(sorted)), Duration(sorted[n-1])
-	if n < 100 {
-		return fmt.Sprintf("median %s, max %s", median, longest)
-	}
-	return fmt.Sprintf("median %s, p99 %s, max %s", median, Duration(Quantile(sorted, 0.99)), longest)
-}
-
-// Quantile returns the smallest of some sorted values that the given part of them do not exceed.
-func Quantile(sorted []time.Duration, part float64) time.Duration {
-	const roundingError = 1e-14 // 0.07 * 100 is just above 7
-
-	rank := int(math.Ceil(part * float64(len(sorted)) * (1 - roundingError)))
-	return sorted[max(rank, 1)-1]
-}
-
-// Median returns the middle of some sorted values, or the mean of the two in the middle.
-func Median[T time.Duration | float64](sorted []T) T {
-	low, high := sorted[(len(sorted)-1)/2], sorted[len(sorted)/2]
-	if low == high || any(high) == any(Forever) { // the difference of two infinities is NaN
-		return high
-	}
-	return low + (high-low)/2
 }

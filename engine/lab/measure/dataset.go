@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"logbook/engine/internal/durations"
 	"logbook/engine/internal/figure"
 	"logbook/engine/replica"
 )
@@ -116,7 +117,7 @@ func (d dataset) selectColumns(names []string) (columns []column) {
 // value returns one field of one row, or nil if a nil pointer is in the way.
 func (d dataset) value(row int, c column) any {
 	if c.endless != nil && d.value(row, *c.endless) == true {
-		return figure.Forever
+		return durations.Forever
 	}
 
 	v := reflect.Indirect(d.rows.Index(row))
@@ -158,7 +159,7 @@ func formatValue(value any) string {
 	case replica.Acks:
 		return v.Setting()
 	case time.Duration:
-		return figure.Duration(v)
+		return durations.Format(v)
 	case time.Time:
 		return v.Format("2006-01-02 15:04:05.999999999Z07:00")
 	case []byte:
@@ -172,7 +173,7 @@ func formatValue(value any) string {
 		return strings.ReplaceAll(figure.Number(v.Float()), ",", "") // like the integers beside it
 	case reflect.Slice:
 		if v.CanConvert(durationsType) {
-			return figure.Durations(v.Convert(durationsType).Interface().([]time.Duration))
+			return durations.Describe(v.Convert(durationsType).Interface().([]time.Duration))
 		}
 	case reflect.Func, reflect.Chan: // their addresses vary
 		return v.Type().String()
@@ -186,7 +187,7 @@ func formatExactly(value any) string {
 	case !v.IsValid():
 	case v.CanFloat():
 		return strconv.FormatFloat(v.Float(), 'g', -1, v.Type().Bits())
-	case v.Type() == durationType && value != figure.Forever, v.CanConvert(durationsType):
+	case v.Type() == durationType && value != durations.Forever, v.CanConvert(durationsType):
 		return fmt.Sprint(value)
 	}
 	return formatValue(value)

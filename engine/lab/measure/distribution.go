@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"logbook/engine/internal/durations"
 	"logbook/engine/internal/figure"
 )
 
@@ -132,7 +133,7 @@ func appendNumbers(numbers []float64, v reflect.Value) []float64 {
 		}
 		return numbers
 	}
-	if v.Type() == durationType && time.Duration(v.Int()) == figure.Forever {
+	if v.Type() == durationType && time.Duration(v.Int()) == durations.Forever {
 		return append(numbers, math.Inf(1))
 	}
 	return append(numbers, v.Convert(reflect.TypeFor[float64]()).Float())

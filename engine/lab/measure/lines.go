@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"logbook/engine/internal/figure"
+	"logbook/engine/internal/durations"
 )
 
 // ShowLines draws the field y over the field x. Rows that have the same fields in by form one line,
@@ -50,7 +50,7 @@ func medians(heights map[float64][]float64) (points []Point) {
 		p := Point{x, math.NaN()}
 		if known := slices.DeleteFunc(all, math.IsNaN); len(known) > 0 {
 			slices.Sort(known)
-			p.Y = figure.Median(known)
+			p.Y = durations.Median(known)
 		}
 		points = append(points, p)
 	}

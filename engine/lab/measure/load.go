@@ -4,20 +4,20 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"logbook/engine/internal/durations"
 )
 
 // Times holds latencies. [Loop] and [Schedule] return them in ascending order.
 type Times []time.Duration
 
-// At returns a quantile: At(0.5) is the median.
+// At returns the shortest of the times that the given part of them do not exceed: At(0.99) is the
+// 99th percentile. Without any time, it returns 0.
 func (t Times) At(part float64) time.Duration {
 	if len(t) == 0 {
 		return 0
 	}
-	if !slices.IsSorted(t) {
-		t = slices.Sorted(slices.Values(t))
-	}
-	return t[min(len(t)-1, int(part*float64(len(t))))]
+	return durations.Set(t).Quantile(min(part, 1))
 }
 
 // Loop runs a closed-loop load for d: each worker calls fn repeatedly. It returns the throughput and the latencies.

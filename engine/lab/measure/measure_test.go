@@ -57,7 +57,7 @@ func TestScheduleIncludesQueueingDelay(t *testing.T) {
 		})
 		require.Len(t, times, 100)
 		assert.Equal(t, 20*time.Millisecond, times.At(0))
-		assert.Equal(t, 520*time.Millisecond, times.At(0.5))
+		assert.Equal(t, 510*time.Millisecond, times.At(0.5), "the 50th of 100")
 		assert.Equal(t, 1010*time.Millisecond, times.At(1))
 		perSecond, times := measure.Loop(4, time.Second, func(int) { time.Sleep(10 * time.Millisecond) })
 		assert.InDelta(t, 400, perSecond, 1)

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"logbook/engine/client"
-	"logbook/engine/internal/figure"
+	"logbook/engine/internal/durations"
 	"logbook/engine/lab"
 	"logbook/engine/lab/stage"
 )
@@ -44,8 +44,8 @@ func BenchmarkGapBesideRealBrokers(b *testing.B) {
 }
 
 func logGaps(b *testing.B, simulated, measured []time.Duration) {
-	b.Logf("stage: min %s, %s", figure.Duration(slices.Min(simulated)), figure.Durations(simulated))
-	b.Logf("real:  min %s, %s", figure.Duration(slices.Min(measured)), figure.Durations(measured))
+	b.Logf("stage: min %s, %s", durations.Format(slices.Min(simulated)), durations.Describe(simulated))
+	b.Logf("real:  min %s, %s", durations.Format(slices.Min(measured)), durations.Describe(measured))
 }
 
 func simulateGap(s *stage.Stage) time.Duration {

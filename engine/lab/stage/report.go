@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"logbook/engine/internal/durations"
 	"logbook/engine/internal/figure"
 )
 
@@ -66,12 +67,12 @@ type Report struct {
 
 // String describes the report in one line.
 func (r Report) String() string {
-	gap := figure.Duration(r.LongestGap)
+	gap := durations.Format(r.LongestGap)
 	if r.NeverResumed {
 		gap += ", and writes never resumed"
 	}
 	return fmt.Sprintf("%s: %s; longest gap %s; latency %s",
-		r.Acks.Setting(), r.describe(), gap, figure.Durations(r.Latencies))
+		r.Acks.Setting(), r.describe(), gap, durations.Describe(r.Latencies))
 }
 
 func (r Report) wholeGap() time.Duration {
@@ -124,11 +125,11 @@ func Summarize(reports []Report) Summary {
 
 // String describes the summary in one line.
 func (s Summary) String() string {
-	gaps := figure.Durations(s.LongestGaps)
+	gaps := durations.Describe(s.LongestGaps)
 	if s.NeverResumed > 0 {
 		gaps += ", and writes never resumed in " + figure.Count(int64(s.NeverResumed), "run")
 	}
 	return fmt.Sprintf("%s in %s: %s; longest gap %s; latency %s; worst seed %d",
 		s.Acks.Setting(), figure.Count(int64(len(s.LongestGaps)), "run"), s.describe(),
-		gaps, figure.Durations(s.Latencies), s.WorstSeed)
+		gaps, durations.Describe(s.Latencies), s.WorstSeed)
 }
