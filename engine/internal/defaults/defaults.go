@@ -13,6 +13,8 @@ const (
 	RetryTimeout       = 30 * time.Second       // must equal the Go clients' default Patience
 	TransferTimeout    = 30 * time.Second       // time limit for reading a request or writing a response
 	IdleTimeout        = 10 * time.Minute       // idle connections are closed after this time
+	LeaveGrace         = time.Second            // how long a shutdown waits for leadership to move to other brokers
+	ShutdownGrace      = 10 * time.Second       // how long it then waits for accepted requests to finish
 	MaxConnections     = 4096
 	MaxMemory          = 256 << 20 // bytes of in-flight requests and responses across all connections
 	MaxKeyBytes        = 64 << 10  // size of a key, except over the Kafka protocol

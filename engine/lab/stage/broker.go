@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"logbook/engine/commitlog"
+	"logbook/engine/internal/defaults"
 	"logbook/engine/internal/teaching/spacetime"
 	"logbook/engine/metadata"
 	"logbook/engine/replica"
@@ -92,8 +93,6 @@ func (s *Stage) Wipe(id BrokerID) { s.stop(id, vfs.NewMem()) }
 // Shutdown stops a broker cleanly, as SIGTERM does, and waits until it is down. The broker takes up
 // to a second to hand over its partitions, answers the requests that it has, and closes its logs.
 func (s *Stage) Shutdown(id BrokerID) {
-	const leaveGrace, drainGrace = time.Second, 10 * time.Second // as in package server
-
 	b := s.broker(id)
 	if !b.up {
 		return
@@ -101,10 +100,10 @@ func (s *Stage) Shutdown(id BrokerID) {
 
 	s.resumeLoads()
 	b.service.Leave()
-	s.stepUntilOrFor(leaveGrace, b.service.Left)
+	s.stepUntilOrFor(defaults.LeaveGrace, b.service.Left)
 
 	accepted := slices.Clone(b.requests)
-	s.stepUntilOrFor(drainGrace, func() bool {
+	s.stepUntilOrFor(defaults.ShutdownGrace, func() bool {
 		return len(b.requests) == 0 || !slices.Contains(accepted, b.requests[0])
 	})
 
