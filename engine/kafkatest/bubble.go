@@ -1,6 +1,7 @@
 package kafkatest
 
 import (
+	"fmt"
 	"os"
 	"os/signal"
 	"regexp"
@@ -21,13 +22,18 @@ const (
 	maxBusy       = 20 * time.Second
 )
 
-// An obstacle keeps a run from finishing in virtual time. It is no fault of the service.
+// An obstacle keeps a run from finishing in virtual time.
 type obstacle string
 
 const (
 	mutexObstacle  obstacle = "the virtual clock cannot advance while a goroutine waits for a mutex"
 	socketObstacle obstacle = "the service or the test needs sockets"
+	busyObstacle   obstacle = "it has made no progress for 20s of real time"
+	panicObstacle  obstacle = "cannot finish the run in virtual time"
 )
+
+const clockAdvice = "In virtual time, a loop must sleep or block, and nothing may wait for a socket; " +
+	"otherwise leave Options.InMemory off"
 
 // startSignalHandling makes the runtime create its channels for signals outside any bubble.
 // Otherwise a service that calls signal.Notify would crash the test binary.
@@ -42,8 +48,27 @@ func runInBubble(t *testing.T, r *Run, test func(t *testing.T)) obstacle {
 	if currentBubble() != "" {
 		t.Fatal("kafkatest: cannot run in virtual time; do not call Sweep inside synctest.Test")
 	}
-	startSignalHandling()
 	defer r.abandoned.Store(true)
+
+	found, where := watchBubble(t, &r.waits, r.needsSockets, test)
+	switch found {
+	case busyObstacle:
+		if p := r.current.Load(); p != nil {
+			where = p.goroutines()
+		}
+		t.Errorf("kafkatest: the run hangs: %s. %s%s", found, clockAdvice, where)
+	case panicObstacle:
+		t.Errorf("kafkatest: %s: %s", found, where)
+	default:
+		return found
+	}
+	return ""
+}
+
+// watchBubble runs test in a bubble, until it ends or meets an obstacle, of which it also returns
+// the details. progress must grow as long as the virtual clock advances.
+func watchBubble(t *testing.T, progress *atomic.Int64, needsSockets <-chan struct{}, test func(t *testing.T)) (obstacle, string) {
+	startSignalHandling()
 
 	var bubble atomic.Value
 	var finished atomic.Bool
@@ -66,47 +91,39 @@ func runInBubble(t *testing.T, r *Run, test func(t *testing.T)) obstacle {
 	for {
 		select {
 		case panicked := <-ended:
-			reportBubblePanic(t, panicked, finished.Load())
-			return ""
-		case <-r.needsSockets:
-			return socketObstacle
+			// Goroutines that outlive the test are no failure, since they would end with their process.
+			if panicked != nil && !finished.Load() {
+				return panicObstacle, fmt.Sprint(panicked)
+			}
+			return "", ""
+		case <-needsSockets:
+			return socketObstacle, ""
 		case <-ticker.C:
 		}
-		if now := r.waits.Load(); now != waits {
+		if now := progress.Load(); now != waits {
 			waits, busy, blocked = now, 0, 0
 			continue
 		}
 		busy, blocked = busy+watchInterval, blocked+watchInterval
 		id, _ := bubble.Load().(string)
-		found := findObstacle(id)
+		found, waiters := findObstacle(id)
 		if found == "" {
 			blocked = 0
 		}
 		if blocked > 2*watchInterval { // the holder of the mutex is not just a goroutine outside the bubble
-			return found
+			return found, waiters
 		}
 		if busy > maxBusy {
-			where := ""
-			if p := r.current.Load(); p != nil {
-				where = p.goroutines()
-			}
-			t.Errorf("kafkatest: the run hangs: it has made no progress for %v of real time. In virtual time, a loop must sleep or block, "+
-				"and nothing may wait for a socket; otherwise leave Options.InMemory off%s", maxBusy, where)
-			return ""
+			return busyObstacle, ""
 		}
-	}
-}
-
-// reportBubblePanic turns the panic of synctest.Test, which would end the test binary, into a
-// failure. Goroutines that outlive the run are none, since they would end with their process.
-func reportBubblePanic(t *testing.T, panicked any, finished bool) {
-	if panicked != nil && !finished {
-		t.Errorf("kafkatest: cannot finish the run in virtual time: %v", panicked)
 	}
 }
 
 // goroutineHeader matches the first line of a stack trace in a bubble, and captures the goroutine's state and the bubble.
 var goroutineHeader = regexp.MustCompile(`(?m)^goroutine \d+ [^\[\n]*\[(.*), synctest bubble (\d+)`)
+
+// mutexCaller captures the function that called into package sync, and its file and line.
+var mutexCaller = regexp.MustCompile(`(?:\n(?:internal/)?sync\..*\n.*)+\n(.*)\(.*\n\t(.*:\d+)`)
 
 func currentBubble() string {
 	header := make([]byte, 200)
@@ -117,7 +134,8 @@ func currentBubble() string {
 }
 
 // findObstacle returns what has stopped a bubble's clock, or "" if the bubble may go on by itself.
-func findObstacle(bubble string) obstacle {
+// waiters has a line for each function that waits for a mutex, each after a newline.
+func findObstacle(bubble string) (found obstacle, waiters string) {
 	stacks := make([]byte, 1<<20)
 	n := runtime.Stack(stacks, true)
 	for ; n == len(stacks); n = runtime.Stack(stacks, true) {
@@ -130,8 +148,11 @@ func findObstacle(bubble string) obstacle {
 		case m == nil || m[2] != bubble || strings.Contains(m[1], "(durable)"):
 		case strings.Contains(m[1], "Mutex."):
 			locks = true
+			if caller := mutexCaller.FindStringSubmatch(stack); caller != nil {
+				waiters += fmt.Sprintf("\n  in %s at %s", caller[1], caller[2])
+			}
 		case !strings.Contains(m[1], "IO wait"):
-			return ""
+			return "", ""
 		case strings.Contains(stack, ").Accept("):
 			listens = true
 		default:
@@ -141,9 +162,9 @@ func findObstacle(bubble string) obstacle {
 
 	switch {
 	case listens:
-		return socketObstacle
+		return socketObstacle, ""
 	case locks && !waits:
-		return mutexObstacle
+		return mutexObstacle, waiters
 	}
-	return ""
+	return "", ""
 }

@@ -35,14 +35,19 @@ type calls struct {
 }
 
 func (c *call) execute(ctx context.Context, effect func()) error {
-	p, timing := c.p, c.p.run.timing
-	if p.os.Gone() {
+	p := c.p
+	switch {
+	case p.os.Gone():
 		return c.refuseLate()
-	}
-	if ctx.Err() != nil {
+	case ctx.Err() != nil:
 		return c.fail(ctx.Err())
+	case p.run == nil && p.apply(effect):
+		return nil
+	case p.run == nil:
+		return errGone
 	}
 
+	timing := p.run.timing
 	c.admit()
 	c.delay(timing.latency+timing.latency*time.Duration(c.rank)/1000, nil)
 
@@ -152,7 +157,7 @@ func (c *call) delay(d time.Duration, canceled <-chan struct{}) {
 
 // fail adds the call's error to the trace, and returns it.
 func (c *call) fail(err error) error {
-	if !c.p.os.Gone() {
+	if c.p.run != nil && !c.p.os.Gone() {
 		c.p.run.trace.notef("%s: %v", c.text, err)
 	}
 	return err

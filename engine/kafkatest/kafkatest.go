@@ -10,6 +10,7 @@
 //	c.Restart(1)
 //
 // [Sweep] finds a bug without being told where it is: it runs a Go service once for each fault at each request.
+// [Experiment] measures what deploys, crashes and zombies cost a service that has several instances.
 //
 // Use this package to test a program that speaks Kafka's protocol. For one log without a broker, use package
 // [logbook/engine]. To step through crashes, elections and network partitions,
@@ -23,6 +24,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"math/rand/v2"
 	"net"
 	"reflect"
 	"slices"
@@ -74,11 +76,16 @@ type Cluster struct {
 	opt       Options
 	net       *testnet.Network
 	faults    faults
-	encrypted atomic.Bool // true if Options.Configure enabled TLS
-	run       *Run        // nil outside a sweep
+	encrypted atomic.Bool   // true if Options.Configure enabled TLS
+	run       *Run          // nil outside a sweep
+	effects   chan struct{} // a lock for the effects of Process.Call and Process.Do; a mutex would stop the virtual clock
+	seed      uint64        // of an experiment's run
+	random    *rand.Rand
+	ledger    ledger
 
-	mu      sync.Mutex
-	brokers []*broker
+	mu        sync.Mutex
+	brokers   []*broker
+	instances []*Instance
 }
 
 type broker struct {
@@ -99,12 +106,23 @@ func Start(t testing.TB, opt Options) *Cluster {
 	return start(t, opt, nil)
 }
 
+// newCluster returns a cluster that has no brokers yet.
+func newCluster(t testing.TB, opt Options, run *Run) *Cluster {
+	c := &Cluster{
+		t: t, opt: opt, net: testnet.New(opt.InMemory), run: run,
+		effects: make(chan struct{}, 1),
+		ledger:  ledger{records: map[string]*loadRecord{}, generations: map[string]int32{}},
+	}
+	c.setSeed(0)
+	t.Cleanup(c.net.Close)
+	return c
+}
+
 // start starts the cluster of a run, which may be nil.
 func start(t testing.TB, opt Options, run *Run) *Cluster {
 	t.Helper()
 	opt.Brokers = cmp.Or(opt.Brokers, 1)
-	c := &Cluster{t: t, opt: opt, net: testnet.New(opt.InMemory), run: run}
-	t.Cleanup(c.net.Close)
+	c := newCluster(t, opt, run)
 	var listeners [][2]net.Listener
 	for i := range opt.Brokers {
 		peer, err := c.net.Listen(i+1, 0)
@@ -157,8 +175,8 @@ func start(t testing.TB, opt Options, run *Run) *Cluster {
 func requireTest(t testing.TB, function string) {
 	if v := reflect.ValueOf(t); t == nil || (v.Kind() == reflect.Pointer && v.IsNil()) {
 		panic("kafkatest." + function + " needs a running test, but its testing.TB is nil. In a notebook, call it from func TestName(t *testing.T) " +
-			"in a %test cell. To try out broker failures in a %% cell, " +
-			"use package logbook/engine/lab/stage.")
+			"in a %test cell. In a %% cell, use kafkatest.Experiment for your own service, " +
+			"or package logbook/engine/lab/stage to try out broker failures.")
 	}
 }
 

@@ -23,15 +23,17 @@ import (
 	"logbook/internal/fakeproc"
 )
 
-// A Process is one start of the service in a [Run]. When it crashes or returns, its goroutines can no longer reach the
-// brokers, and Call and Do have no effect. Its methods are safe for concurrent use.
+// A Process is one start of a service, in a [Run] or as an [Instance]. When it crashes or
+// returns, its goroutines can no longer reach the brokers, and Call and Do have no effect. Its
+// methods are safe for concurrent use.
 type Process struct {
 	Ctx context.Context // canceled as by SIGTERM, and when the process is gone
 	// Opts are for every franz-go client of the service, which should pass them after its own. They connect the client
-	// through the sweep, and shorten its intervals. Other clients use Dial or DialContext.
+	// to the cluster, and in a sweep they shorten its intervals. Other clients use Dial or DialContext.
 	Opts []kgo.Opt
 
-	run      *Run
+	cluster  *Cluster
+	run      *Run // nil for an Instance
 	os       *fakeproc.Process
 	name, id string        // id is unique among all runs
 	returned chan struct{} // closed when main has returned
@@ -43,6 +45,7 @@ type Process struct {
 	wroteWithoutAcks                 atomic.Bool
 	problem                          atomic.Pointer[string]
 	calls                            calls
+	thawed                           atomic.Pointer[chan struct{}] // nil unless the process is frozen
 
 	connected        atomic.Bool // through Opts or the dialer
 	usedDialer       atomic.Bool
@@ -63,17 +66,22 @@ var (
 	errGone    = errors.New("kafkatest: the process is gone")
 )
 
-func (r *Run) startProcess(main func(p *Process) error) *Process {
-	r.starts++
-	p := &Process{run: r, name: fmt.Sprint("process ", r.starts), id: fmt.Sprint(processIDs.Add(1)), returned: make(chan struct{}),
+// newProcess returns a process that does not run yet.
+func (c *Cluster) newProcess(name string, opts ...kgo.Opt) *Process {
+	p := &Process{cluster: c, run: c.run, name: name, id: fmt.Sprint(processIDs.Add(1)), returned: make(chan struct{}),
 		clients: map[*kgo.Client]bool{}, groups: map[string]bool{}, transactions: map[string]bool{}, startOffsets: map[string]int64{}}
 	p.os = fakeproc.New(p.dial)
-	p.reap = sync.OnceFunc(p.closeClients)
 	p.Ctx = p.os.Context()
-	p.Opts = slices.Clip(slices.Concat(r.clientOpts(), p.os.Opts(), []kgo.Opt{
-		kgo.WithHooks(processHooks{p}), kgo.AutoCommitInterval(r.timing.interval), kgo.FetchMaxWait(r.timing.interval), kgo.MetadataMinAge(2 * minPause),
-		kgo.RetryBackoffFn(func(failures int) time.Duration { return min(minPause<<min(failures, 10), time.Second) }),
-	}))
+	p.Opts = slices.Clip(slices.Concat(c.clientOpts(), p.os.Opts(), opts, []kgo.Opt{kgo.WithHooks(processHooks{p})}))
+	return p
+}
+
+func (r *Run) startProcess(main func(p *Process) error) *Process {
+	r.starts++
+	p := r.newProcess(fmt.Sprint("process ", r.starts),
+		kgo.AutoCommitInterval(r.timing.interval), kgo.FetchMaxWait(r.timing.interval), kgo.MetadataMinAge(2*minPause),
+		kgo.RetryBackoffFn(func(failures int) time.Duration { return min(minPause<<min(failures, 10), time.Second) }))
+	p.reap = sync.OnceFunc(p.closeClients)
 	r.current.Store(p)
 	r.trace.notef("%s starts", p.name)
 	go func() {
@@ -100,6 +108,22 @@ func (p *Process) exit(panicked any, err error) {
 	p.os.Exit()
 }
 
+// fail ends the process, for a reason that will fail the test.
+func (p *Process) fail(format string, args ...any) {
+	p.problem.Store(new(fmt.Sprintf(format, args...)))
+	p.os.Exit()
+}
+
+// awaitThaw waits while the process is frozen, unless it is gone.
+func (p *Process) awaitThaw() {
+	if thawed := p.thawed.Load(); thawed != nil {
+		select {
+		case <-*thawed:
+		case <-p.os.Done():
+		}
+	}
+}
+
 func (p *Process) kill() {
 	p.killOnce.Do(func() {
 		if p.os.Gone() {
@@ -112,18 +136,23 @@ func (p *Process) kill() {
 	})
 }
 
-// DialContext connects a client that cannot take Opts to one of [Cluster.Addrs], through the sweep.
+// DialContext connects a client that cannot take Opts to one of [Cluster.Addrs], as part of the process.
 // It fits kafka-go's Dialer.DialFunc and Transport.Dial.
 //
-// Such clients do not work in virtual time, so leave Options.InMemory off. With it, the first dial
-// never returns, and the run starts again on sockets while the first attempt keeps its locks.
+// Such clients do not work in virtual time, so leave Options.InMemory off. With it, an instance fails
+// the test. In a sweep, the first dial never returns, and the run starts again on sockets while the
+// first attempt keeps its locks.
 func (p *Process) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
 	r := p.run
 	if p.os.Gone() {
-		time.Sleep(r.timing.interval) // a client that was never closed may redial forever
+		time.Sleep(realTiming.interval) // a client that was never closed may redial forever
 		return nil, errGone
 	}
-	if r.opt.InMemory {
+	if p.cluster.opt.InMemory {
+		if r == nil {
+			p.fail("uses Process.Dial or DialContext, which need the real clock; leave Options.InMemory off")
+			return nil, errGone
+		}
 		r.requestSockets()
 		r.freezeIfAbandoned()
 	}
@@ -162,7 +191,8 @@ func (p *Process) isBusy() bool { return p.doomed.Load() || p.calls.inFlight() }
 //
 // Call runs effect, which may be nil, unless the fault prevents it or ctx has ended. It returns the error that the fake
 // should return. As with a real system, an error does not tell whether the call had its effect. A call takes about 2 ms,
-// unless it times out, with an error that matches [context.DeadlineExceeded].
+// unless it times out, with an error that matches [context.DeadlineExceeded]. In an [Instance], it has no
+// faults and takes no time.
 //
 // The effects of Call and Do run one at a time, so they need no lock, and must not use Call or Do themselves.
 func (p *Process) Call(ctx context.Context, name, detail string, effect func()) error {
@@ -182,12 +212,10 @@ func (p *Process) apply(effect func()) bool {
 		return false
 	}
 
-	select {
-	case p.run.effects <- struct{}{}:
-	case <-p.os.Done():
+	if !p.lockEffects() {
 		return false
 	}
-	defer func() { <-p.run.effects }()
+	defer func() { <-p.cluster.effects }()
 	if p.os.Gone() {
 		return false
 	}
@@ -199,9 +227,25 @@ func (p *Process) apply(effect func()) bool {
 	return true
 }
 
+// lockEffects waits for the process's turn to run an effect. It reports false if the process is gone.
+func (p *Process) lockEffects() bool {
+	for !p.os.Gone() {
+		p.awaitThaw()
+		select {
+		case p.cluster.effects <- struct{}{}:
+			if p.thawed.Load() == nil {
+				return true
+			}
+			<-p.cluster.effects // a frozen process must not hold up the others
+		case <-p.os.Done():
+		}
+	}
+	return false
+}
+
 // pass records a step, and returns its fault. It has already sent SIGTERM or started the outage.
 func (p *Process) pass(s step) Fault {
-	if p.os.Gone() {
+	if p.run == nil || p.os.Gone() {
 		return ""
 	}
 	r := p.run
@@ -213,8 +257,7 @@ func (p *Process) pass(s step) Fault {
 		r.setOutage(r.timing.outage)
 	}
 	if steps, _ := r.trace.progress(); steps > maxSteps {
-		p.problem.Store(new(fmt.Sprintf("hangs in a loop: the run has taken more than %d steps", maxSteps)))
-		p.os.Exit()
+		p.fail("hangs in a loop: the run has taken more than %d steps", maxSteps)
 	}
 	return fault
 }
@@ -260,12 +303,17 @@ func (p *Process) closeClients() {
 	p.os.Exit()
 	settle := fixed(p.run.timing.settle)
 	_ = p.run.await(p.returned, settle, nil) // a process that was killed need not return
+	p.closeOpenClients()
+	_ = p.run.await(p.returned, settle, nil)
+}
+
+func (p *Process) closeOpenClients() {
 	p.mu.Lock()
+	defer p.mu.Unlock()
 	for c := range p.clients {
 		go c.CloseAllowingRebalance()
 	}
-	p.mu.Unlock()
-	_ = p.run.await(p.returned, settle, nil)
+	clear(p.clients)
 }
 
 // requireWired fails the test if the service wrote or committed where no fault can reach it.

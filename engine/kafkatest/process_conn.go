@@ -42,18 +42,22 @@ type processConn struct {
 }
 
 func (p *Process) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	conn, err := p.run.Dial(ctx, network, address)
+	p.awaitThaw()
+	conn, err := p.cluster.Dial(ctx, network, address)
 	if err != nil {
 		return nil, err
 	}
 
 	p.connected.Store(true)
-	p.run.wired.Store(conn.LocalAddr().String(), true)
+	if p.run != nil {
+		p.run.wired.Store(conn.LocalAddr().String(), true)
+	}
 	return &processConn{Conn: conn, p: p}, nil
 }
 
 func (c *processConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
+	c.p.awaitThaw()
 	switch {
 	case err == nil:
 	case c.fatal.Load():
@@ -66,6 +70,7 @@ func (c *processConn) Read(b []byte) (int, error) {
 
 // Write collects whole requests, because kafka-go sends one in several parts.
 func (c *processConn) Write(b []byte) (int, error) {
+	c.p.awaitThaw()
 	c.writeMu.Lock()
 	defer c.writeMu.Unlock()
 	if c.opaque {
@@ -102,6 +107,9 @@ func (c *processConn) send(frame []byte) error {
 	}
 
 	c.p.noteMembership(q.body)
+	if c.p.run == nil {
+		return c.forward(frame)
+	}
 	if fetch, ok := q.body.(*kmsg.FetchRequest); ok {
 		c.noteFetch(fetch)
 		c.limitFetch(fetch)
@@ -251,8 +259,11 @@ func (p *Process) noteMembership(body kmsg.Request) {
 	switch q := body.(type) {
 	case *kmsg.JoinGroupRequest:
 		p.groups[q.Group] = true
+	case *kmsg.SyncGroupRequest:
+		p.cluster.ledger.noteGeneration(q.Group, q.Generation)
 	case *kmsg.ConsumerGroupHeartbeatRequest:
 		p.groups[q.Group] = true
+		p.cluster.ledger.noteGeneration(q.Group, q.MemberEpoch)
 	case *kmsg.ProduceRequest:
 		if q.TransactionID != nil {
 			p.transactions[*q.TransactionID] = true

@@ -23,12 +23,11 @@ type Run struct {
 	// "sigterm-after", and PermanentError in "partition-error" and "late-partition-error".
 	Fault Fault
 
-	timing  timing
-	trace   *trace
-	effects chan struct{} // a lock for the effects of Process.Call and Process.Do; a mutex would stop the virtual clock
-	starts  int
-	ports   []int    // for in-memory brokers
-	wired   sync.Map // the local addresses of the processes' connections
+	timing timing
+	trace  *trace
+	starts int
+	ports  []int    // for in-memory brokers
+	wired  sync.Map // the local addresses of the processes' connections
 
 	bypasses bypassLog
 
@@ -68,7 +67,6 @@ func newRun(planned injection, t timing) *Run {
 func (r *Run) execute(t testing.TB, opt Options, test func(testing.TB, *Run)) {
 	defer func() { r.skipped.Store(t.Skipped()) }()
 	r.timing.outage = cmp.Or(opt.SweepOutage, r.timing.outage)
-	r.effects = make(chan struct{}, 1)
 	r.Cluster = start(t, opt, r)
 	r.requirePlaintext()
 
