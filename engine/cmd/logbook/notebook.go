@@ -24,6 +24,7 @@ also for those below, except in testdata, vendor, and directories that start wit
 test, it leaves out nested modules, but --check covers them. These lines in a cell change its test:
 
   // test: ignore pattern REGEXP   do not compare the parts of lines that match
+  // test: tolerance 10% 2 500ms   accept numbers that are within one of these limits
   // test: ignore order            accept the lines in any order
   // test: ignore rich output      accept pictures and HTML that have no text to compare
   // test: output varies           compare no output

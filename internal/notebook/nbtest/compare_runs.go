@@ -19,6 +19,7 @@ func CompareRuns(stored, again string) error {
 	}
 	for i, c := range second.cells {
 		want, got := first.cells[i].stored, c.stored
+		got.Output = want.Tolerance.Adjust(want.Output, got.Output, want.AnyOrder)
 		switch {
 		case got.Failed:
 			return fmt.Errorf("%s, cell %d failed in the kernel", stored, c.number)

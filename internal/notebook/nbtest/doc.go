@@ -34,6 +34,10 @@
 // test that is kept without its notebook compares no such date. A line that is redrawn with \r or
 // \b is compared in its final state, including what remains of a longer, earlier state.
 //
+// A tolerance applies to each number and duration that stands by itself, so not to those in p99,
+// a date or a checksum, and it ignores the alignment of their lines. Before a failure suggests one,
+// the test runs the notebook again up to that cell, unless it runs in place.
+//
 // When a failure suggests a pattern to ignore, the pattern spares the values that did not change,
 // or else the failure lists them. Inside an Example function, a line number can be off if gofmt
 // would split or remove lines.

@@ -14,7 +14,7 @@ const runnerPreamble = "// This file runs the cells as the kernel does. " +
 //
 //go:embed sandbox/files.go sandbox/limits.go sandbox/moves.go sandbox/names.go sandbox/plan.go
 //go:embed expect/comparison.go expect/dates.go expect/exercises.go expect/output.go expect/redraw.go
-//go:embed expect/saved.go expect/suggest.go expect/verdicts.go
+//go:embed expect/saved.go expect/suggest.go expect/tolerance.go expect/verdicts.go
 //go:embed runner/buffer.go runner/cell.go runner/commits.go runner/coverage.go runner/exercises.go
 //go:embed runner/kernel.go runner/keyboard.go runner/moves.go runner/runner.go runner/solved.go
 //go:embed runner/verdicts.go

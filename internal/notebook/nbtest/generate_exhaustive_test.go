@@ -138,6 +138,27 @@ func TestFailureNamesItsLine(t *testing.T) {
 	assert.Regexp(t, `n\.ipynb#cell3:5(:\d+)?: undefined: missing`, out)
 }
 
+func TestTolerance(t *testing.T) {
+	enterNewModule(t)
+	t.Setenv("COUNT", t.TempDir()+"/count") // it outlasts a run, and makes the next one differ
+	writeNotebook(t, "n.ipynb",
+		ran("%%\nold, _ := os.ReadFile(os.Getenv(`COUNT`))\n"+
+			"os.WriteFile(os.Getenv(`COUNT`), append(old, 0), 0o600)\n"+
+			"os.WriteFile(os.Getenv(`LOGBOOK_LAB`), fmt.Append(nil, 101+len(old)), 0o600)", ""),
+		ran("%%\nsaved, _ := os.ReadFile(os.Getenv(`LOGBOOK_LAB`))\nfmt.Println(string(saved))", "100\n"),
+		ran("%%\nfmt.Println(101)", "100\n"),
+		ran("// test: tolerance 5%\n%%\nfmt.Println(104, 0)", "100 0\n"),
+		ran("// test: tolerance 5% 1\n%%\nfmt.Println(100, 1)", "100 0\n"))
+	write(t, "n.ipynb")
+
+	verdicts, out := goTest(".", "./...")
+	assert.Equal(t, map[string]string{
+		"TestCell1": "PASS", "TestCell2": "FAIL", "TestCell3": "FAIL", "TestCell4": "PASS", "TestCell5": "FAIL",
+	}, verdicts, out)
+	assert.Regexp(t, `(?s)cell 2:.*// test: tolerance 5%.*--- FAIL: TestCell2`, out)
+	assert.Equal(t, 1, strings.Count(out, "test: tolerance"), out)
+}
+
 func TestRules(t *testing.T) {
 	enterNewModule(t)
 	failure := object{"output_type": "error"}

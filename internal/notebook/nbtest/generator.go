@@ -253,6 +253,7 @@ func (g *generator) writeTest(s *step) error {
 		g.writePieces(s.stored.Pieces)
 		flag("usesDir", p != nil && p.reaches(ModulePath()+"/engine/lab", "Dir"))
 		list("ignore", s.stored.Patterns)
+		list("tolerance", s.stored.Tolerance)
 		flag("anyOrder", s.stored.AnyOrder)
 		flag("ignoresRich", s.stored.IgnoresRich)
 		flag("mayFail", s.mayFail())

@@ -9,10 +9,11 @@ import (
 
 // A Comparison is the output that a cell must print, and the rules for comparing it.
 type Comparison struct {
-	Want     Output
-	Ignore   []string // regular expressions for the parts of lines that are not compared
-	AnyOrder bool
-	MustFail bool // of its standard error, only the message of a panic counts
+	Want      Output
+	Ignore    []string // regular expressions for the parts of lines that are not compared
+	AnyOrder  bool
+	Tolerance Tolerance
+	MustFail  bool // of its standard error, only the message of a panic counts
 }
 
 var panicAfterProgress = regexp.MustCompile(`\r(panic: |fatal error: )`)
@@ -45,6 +46,7 @@ func (c Comparison) Compare(printed Output, lab string) (got Output, problem str
 		return got, ""
 	}
 	got = printed.withLabOf(c.Want, lab).mask(c.Ignore)
+	got = c.Tolerance.Adjust(c.Want, got, c.AnyOrder)
 	return got, c.Want.difference(got, c.AnyOrder)
 }
 

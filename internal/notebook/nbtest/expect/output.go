@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 )
 
-// A Output is the text that a cell printed.
+// An Output is the text that a cell printed.
 type Output struct {
 	Stdout, Stderr string
 	Displays       []string // the text versions of rich output

@@ -32,6 +32,7 @@ func (c Cell) IsRepeatedBy(again Cell, start time.Time, lab string) bool {
 	streams := want.Output
 	streams.Displays = nil
 	matches := func(o Output) bool {
+		o = want.Tolerance.Adjust(want.Output, o, want.AnyOrder)
 		return slices.Equal(want.Displays, o.Displays) && streams.difference(o, want.AnyOrder) == ""
 	}
 	if !matches(got.Output) && !matches(got.withLabOf(want.Output, lab)) {

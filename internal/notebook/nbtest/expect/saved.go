@@ -206,9 +206,10 @@ type Saved struct {
 	IgnoresRich bool
 	InPlace     bool // the whole notebook runs on the original files
 	Patterns    []string
+	Tolerance   Tolerance
 	Copies      []string // files to copy, however large
 	Unknown     []string // comments that start with "test:", but are not rules
-	Err         error    // about an invalid pattern or output
+	Err         error    // about an invalid rule or output
 }
 
 // NeverRun is a value of Saved.Ignored.
@@ -323,9 +324,10 @@ var (
 	stringOrComment = regexp.MustCompile(`(?m)"(?:\\.|[^"\\\n])*"|'[^'\n]*'|\x60[^\x60]*\x60|` +
 		`(?:^|[ \t])/\*\s(?s:.*?)\*/|(?:^!?|[ \t;])(?://|#)(.*)`)
 
-	ruleComment = regexp.MustCompile(`(?i)^\s*test:\s*(.*?)\s*$`)
-	variesRule  = regexp.MustCompile(`(?i)^output varies\b`)
-	patternRule = regexp.MustCompile(`(?i)^ignore pattern\s+`)
+	ruleComment   = regexp.MustCompile(`(?i)^\s*test:\s*(.*?)\s*$`)
+	variesRule    = regexp.MustCompile(`(?i)^output varies\b`)
+	patternRule   = regexp.MustCompile(`(?i)^ignore pattern\s+`)
+	toleranceRule = regexp.MustCompile(`(?i)^tolerance($|\s+[^\pL\s])`) // not a sentence
 	// skipRule accepts a reason, but not a sentence such as "Test: skip duplicates".
 	skipRule = regexp.MustCompile(`^\s*(test: ?skip\s|(?i:test: ?skip)(\s*$|[.,;:!]|\s+[^\w\s]))`)
 )
@@ -355,6 +357,9 @@ func (s *Saved) readRules(text string, tags []string) (varies bool) {
 			s.InPlace = true
 		case strings.HasPrefix(rule, "copy "):
 			s.Copies = append(s.Copies, strings.TrimSpace(rule[len("copy "):]))
+		case toleranceRule.MatchString(rule):
+			limits, err := parseTolerance(rule[len("tolerance"):])
+			s.Tolerance, s.Err = append(s.Tolerance, limits...), cmp.Or(s.Err, err)
 		case patternRule.MatchString(rule):
 			pattern := patternRule.ReplaceAllString(rule, "")
 			if _, err := regexp.Compile(pattern); err != nil {

@@ -32,6 +32,7 @@ type cell struct {
 	stdout, stderr string
 	displays       []string // the text versions of rich output, which are printed outside a notebook
 	ignore         []string // regular expressions for the parts of lines that are not compared
+	tolerance      []string
 	anyOrder       bool
 	ignoresRich    bool
 	anyOutput      string // why the output is not compared
@@ -138,7 +139,7 @@ func (c *cell) check(t *testing.T) {
 		t.Logf("%s printed:\n%s", where, text)
 	}
 	if c.anyOutput == "" {
-		if problem := c.compare(k, r); problem != "" {
+		if problem := c.compare(t, k, r); problem != "" {
 			t.Errorf("%s: %s", where, problem)
 		}
 	} else if !k.solved {
@@ -177,10 +178,13 @@ func (c *cell) expects(err error) bool {
 }
 
 // compare returns how the output differs from the notebook's and what to do, or "".
-func (c *cell) compare(k *kernel, r *result) string {
+func (c *cell) compare(t *testing.T, k *kernel, r *result) string {
+	t.Helper()
 	want := expect.Output{Stdout: c.stdout, Stderr: c.stderr, Displays: c.displays, Pieces: c.pieces}
-	comparison := expect.Comparison{Want: want, Ignore: c.ignore, AnyOrder: c.anyOrder, MustFail: c.mustFail}
-	printed := expect.Output{Stdout: k.asInKernel(r.stdout.String()), Stderr: k.asInKernel(r.stderr.String())}
+	comparison := expect.Comparison{
+		Want: want, Ignore: c.ignore, AnyOrder: c.anyOrder, Tolerance: c.tolerance, MustFail: c.mustFail,
+	}
+	printed := k.output(r)
 
 	got, problem := comparison.Compare(printed, filepath.Join(k.scratch, "lab"))
 	if saved, ok := k.saved[c.number]; ok && problem == "" {
@@ -200,10 +204,29 @@ func (c *cell) compare(k *kernel, r *result) string {
 	if c.isScript {
 		prefix = "# test: "
 	}
+	tolerance := comparison.SuggestTolerance(got, func() (again expect.Output, ok bool) {
+		if k.paths.InPlace {
+			return again, false
+		}
+
+		// The cells above run again too, since they may have computed what this one shows.
+		k.second = cmp.Or(k.second, &kernel{notebook: k.notebook, testDir: k.testDir})
+		r := k.second.runThrough(t, c)
+		again, _ = comparison.Compare(k.second.output(r), filepath.Join(k.second.scratch, "lab"))
+		return again, r.err == nil
+	})
+	if tolerance != nil {
+		problem += "A second run printed other numbers again. To keep checking them roughly, add to the cell:\n" +
+			prefix + "tolerance " + strings.Join(tolerance, " ") + "\n"
+	}
+
 	if rules, unchecked := want.Suggest(got, c.anyOrder); rules != nil {
 		return problem + "If this varies between runs, add to the cell:\n" +
 			prefix + strings.Join(rules, "\n"+prefix) + "\n" + expect.UncheckedNote(unchecked) +
 			"Then save the notebook, and run: " + k.command
+	}
+	if tolerance != nil {
+		return problem + "Then save the notebook, and run: " + k.command
 	}
 
 	if got.HasRedrawn(problem) {

@@ -50,7 +50,7 @@ func problemWith(t *testing.T, source string, pieces []string, text string) stri
 	s := saved.Expected()
 	c := &cell{stdout: s.Stdout, pieces: s.Pieces, ignore: s.Patterns, anyOrder: s.AnyOrder}
 	r := &result{stdout: buffer{data: []byte(text)}}
-	return c.compare(&kernel{scratch: "/scratch", files: files}, r)
+	return c.compare(t, &kernel{scratch: "/scratch", files: files, paths: sandbox.Paths{InPlace: true}}, r)
 }
 
 func TestRedrawnLines(t *testing.T) {

@@ -44,6 +44,7 @@ type kernel struct {
 	env       []string
 	results   map[*cell]*result
 	reported  map[string]bool // by the name of the test
+	second    *kernel         // runs the notebook again, to tell noise from a change
 
 	ctx     context.Context
 	current *result
@@ -162,6 +163,10 @@ func (k *kernel) stop() {
 	if k.scratch == "" {
 		return
 	}
+	if k.second != nil {
+		k.second.stop()
+		k.second = nil
+	}
 	cleanup(filepath.Join(k.scratch, "lab"))
 	k.stopGroup()
 	if !k.mustKeepScratch() {
@@ -169,6 +174,11 @@ func (k *kernel) stop() {
 	}
 	k.scratch = ""
 	k.results = nil
+}
+
+// output returns what a cell has printed, as it would be in the kernel.
+func (k *kernel) output(r *result) expect.Output {
+	return expect.Output{Stdout: k.asInKernel(r.stdout.String()), Stderr: k.asInKernel(r.stderr.String())}
 }
 
 // asInKernel replaces the file names that a cell prints only in a test.

@@ -25,7 +25,7 @@ type Command struct {
 	Args   []string
 }
 
-// A Outcome is what a cell has done.
+// An Outcome is what a cell has done.
 type Outcome struct {
 	Stderr string // without the middle, if it is long
 	Grades []Grade

@@ -1,0 +1,182 @@
+package expect
+
+import (
+	"fmt"
+	"math"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// A Tolerance lists how far a printed number may be from the saved one, such as 10%, 2 or 500ms.
+// The number must be within one of them. The plain ones are not for durations.
+type Tolerance []string
+
+var (
+	// word also matches names such as p99 and KIP-848, dates and versions, which are not numbers.
+	word      = regexp.MustCompile(`[\pL\d_]+(?:(?:[.,:/-]|\+\b)[\pL\d_]+)*`)
+	thousands = regexp.MustCompile(`^\d{1,3}(,\d{3})+$`)
+	// stepsLine and stepPoint match the text version of a line of measure.ShowDistribution.
+	stepsLine = regexp.MustCompile(`^(.*\(steps\):)(?:.* such as)?(.*)`)
+	stepPoint = regexp.MustCompile(`(\S+) at ([^\s,]+)`)
+)
+
+// An amount is a number in a cell's output.
+type amount struct {
+	value      float64
+	isDuration bool
+}
+
+func parseAmount(text string) (amount, bool) {
+	if text == "" || text[0] < '0' || text[0] > '9' {
+		return amount{}, false
+	}
+	if thousands.MatchString(text) {
+		text = strings.ReplaceAll(text, ",", "")
+	}
+
+	if v, err := strconv.ParseFloat(strings.NewReplacer("k", "e3", "M", "e6").Replace(text), 64); err == nil {
+		return amount{value: v}, true
+	}
+	d, err := time.ParseDuration(text)
+	return amount{float64(d), true}, err == nil
+}
+
+func parseTolerance(text string) (Tolerance, error) {
+	t := Tolerance(strings.Fields(strings.NewReplacer(", ", " ", " %", "%").Replace(text)))
+	isInvalid := func(limit string) bool {
+		number, isShare := strings.CutSuffix(limit, "%")
+		a, ok := parseAmount(number)
+		return !ok || (isShare && a.isDuration)
+	}
+	if len(t) == 0 || slices.ContainsFunc(t, isInvalid) {
+		return nil, fmt.Errorf("test: tolerance%s: write one or more limits, such as 10%%, 2 or 500ms", text)
+	}
+	return t, nil
+}
+
+// allows never lets a count become or cease to be 0, since "none" and "some" are conclusions.
+func (t Tolerance) allows(saved, got amount) bool {
+	if !saved.isDuration && (saved.value == 0) != (got.value == 0) {
+		return false
+	}
+
+	return slices.ContainsFunc(t, func(text string) bool {
+		number, isShare := strings.CutSuffix(text, "%")
+		limit, _ := parseAmount(number)
+		if isShare {
+			limit = amount{saved.value * limit.value / 100, saved.isDuration}
+		}
+		const roundingError = 1e-12
+		return limit.isDuration == saved.isDuration &&
+			math.Abs(got.value-saved.value) <= limit.value*(1+roundingError)
+	})
+}
+
+// splitAmounts returns a line's numbers, and its form without them and without its alignment.
+func splitAmounts(line string) (form string, amounts []amount) {
+	form = word.ReplaceAllStringFunc(reduceDistribution(line), func(text string) string {
+		a, ok := parseAmount(text)
+		if !ok {
+			return text
+		}
+		amounts = append(amounts, a)
+		return fmt.Sprint("\x00", a.isDuration)
+	})
+	return strings.Join(strings.Fields(form), " "), amounts
+}
+
+// reduceDistribution keeps only the median and the maximum of a distribution's line, since the
+// number of its steps varies too.
+func reduceDistribution(line string) string {
+	m := stepsLine.FindStringSubmatch(line)
+	if m == nil {
+		return strings.ReplaceAll(line, " (log scale)", "")
+	}
+
+	var median, largest string
+	for _, point := range stepPoint.FindAllStringSubmatch(m[2], -1) {
+		if share, _ := parseAmount(point[1]); share.value >= 50 && median == "" {
+			median = point[2]
+		}
+		largest = point[2]
+	}
+	return fmt.Sprint(m[1], " ", median, " to ", largest)
+}
+
+// Adjust returns got with each line that is within the tolerance replaced by its saved line. Lines
+// of the same form are paired in their order.
+func (t Tolerance) Adjust(saved, got Output, anyOrder bool) Output {
+	if t == nil {
+		return got
+	}
+
+	unpaired := map[string][]string{} // by form
+	for _, text := range slices.Concat(saved.Displays, []string{saved.Stdout, saved.Stderr}) {
+		for line := range strings.SplitSeq(text, "\n") {
+			form, _ := splitAmounts(line)
+			unpaired[form] = append(unpaired[form], line)
+		}
+	}
+
+	adjustText := func(text string) string {
+		lines := strings.Split(text, "\n")
+		for n, line := range lines {
+			form, amounts := splitAmounts(line)
+			candidates := unpaired[form]
+			if len(amounts) == 0 || len(candidates) == 0 {
+				continue
+			}
+
+			i := slices.IndexFunc(candidates, func(candidate string) bool {
+				_, want := splitAmounts(candidate)
+				return slices.EqualFunc(want, amounts, t.allows)
+			})
+			if i < 0 || !anyOrder && i > 0 {
+				i = 0
+			} else {
+				lines[n] = candidates[i]
+			}
+			unpaired[form] = slices.Delete(candidates, i, i+1)
+		}
+		return strings.Join(lines, "\n")
+	}
+
+	got.Displays = slices.Clone(got.Displays)
+	for i, text := range got.Displays {
+		got.Displays[i] = adjustText(text)
+	}
+	got.Stdout, got.Stderr = adjustText(got.Stdout), adjustText(got.Stderr)
+	return got
+}
+
+// suggestedTolerances grow from one to the next.
+var suggestedTolerances = []Tolerance{{"5%"}, {"10%"}, {"25%"}, {"25%", "3"}, {"50%", "3"}}
+
+// SuggestTolerance returns a tolerance with which got would match the saved output, or nil. It
+// returns one only if a second run differs from got about as much as the saved output does. It calls
+// runAgain only if a tolerance could help. got and that run are results of Compare.
+func (c Comparison) SuggestTolerance(got Output, runAgain func() (Output, bool)) Tolerance {
+	smallest := func(a, b Output) int {
+		return slices.IndexFunc(suggestedTolerances, func(t Tolerance) bool {
+			return a.difference(t.Adjust(a, b, c.AnyOrder), c.AnyOrder) == ""
+		})
+	}
+
+	needed := smallest(c.Want, got)
+	if needed < 0 || c.Tolerance != nil || c.Want.difference(got, c.AnyOrder) == "" {
+		return nil
+	}
+	again, ok := runAgain()
+	if !ok || got.difference(again, c.AnyOrder) == "" {
+		return nil
+	}
+
+	noise := smallest(got, again)
+	if noise < 0 || needed > noise+1 {
+		return nil
+	}
+	return suggestedTolerances[max(needed, noise)]
+}
