@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"logbook/engine/kafkatest"
 	"logbook/internal/fakeproc"
 )
 
@@ -42,25 +43,27 @@ type process struct {
 
 // start runs a service. main passes p.ctx and p.opts to it.
 func (in *Incident) start(name string, main func(p *process) error) *process {
-	os := fakeproc.New(in.Cluster.Dial)
-	p := in.attach(name, os, append(os.Opts(),
-		kgo.SeedBrokers(in.Cluster.Addrs()...), kgo.ClientID(name), kgo.WithLogger(clientLogger{in.logs.logger(name)}),
-		kgo.MetadataMinAge(tick), kgo.RetryBackoffFn(shortBackoff), kgo.FetchMaxWait(10*tick),
-		kgo.HeartbeatInterval(10*tick), kgo.AutoCommitInterval(10*tick),
-	))
-	in.platform().Info("starting " + name)
-	go func() {
+	started := make(chan *process)
+	in.Cluster.StartInstance(func(instance *kafkatest.Process) error {
+		p := in.attach(name, instance, kgo.ClientID(name), kgo.WithLogger(clientLogger{in.logs.logger(name)}),
+			kgo.MetadataMinAge(tick), kgo.RetryBackoffFn(shortBackoff), kgo.FetchMaxWait(10*tick),
+			kgo.HeartbeatInterval(10*tick), kgo.AutoCommitInterval(10*tick))
+		in.platform().Info("starting " + name)
+		started <- p
+
 		var err error
-		defer func() { p.exit(recover(), err) }()
+		defer func() { p.exit(recover(), err) }() // a failure is a verdict, with the story of a record
 		err = main(p)
-	}()
-	return p
+		return nil
+	})
+	return <-started
 }
 
 // attach follows a process that has no client yet.
-func (in *Incident) attach(name string, os *fakeproc.Process, opts []kgo.Opt) *process {
+func (in *Incident) attach(name string, instance *kafkatest.Process, opts ...kgo.Opt) *process {
+	os := fakeproc.FromContext(instance.Ctx)
 	p := &process{in: in, os: os, name: name, ctx: os.Context(), log: in.logs.logger(name)}
-	p.opts = slices.Clip(append(opts, kgo.WithHooks(storyHooks{p})))
+	p.opts = slices.Clip(slices.Concat(instance.Opts, opts, []kgo.Opt{kgo.WithHooks(storyHooks{p})}))
 	os.Observe(p)
 	in.mu.Lock()
 	defer in.mu.Unlock()

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"logbook/engine/kafkatest"
-	"logbook/internal/fakeproc"
 	"logbook/internal/faketb"
 )
 
@@ -122,7 +121,7 @@ func (tr *trial) explain(service string, run func()) {
 // follow makes each process of the sweep tell the stories of its records.
 func (tr *trial) follow(service string, main serviceMain) func(*kafkatest.Process) error {
 	return func(swept *kafkatest.Process) error {
-		p := tr.attach(fmt.Sprint(service, "-", len(tr.started())+1), fakeproc.FromContext(swept.Ctx), swept.Opts)
+		p := tr.attach(fmt.Sprint(service, "-", len(tr.started())+1), swept)
 		err := main(p, func(ctx context.Context, name, id string, effect func()) error {
 			err := swept.Call(ctx, name, id, effect)
 			if err != nil {
