@@ -19,9 +19,9 @@ import (
 	"logbook/internal/testcache"
 )
 
-// The write-up and the cells of the page "Experiments" pass as Go tests in a module of their own.
+// The write-ups and the manual's experiments pass as Go tests in a module of their own.
 func TestExperimentsAsGoTests(t *testing.T) {
-	testmode.SkipUnlessExhaustive(t, "it builds three notebooks, and runs 600 failovers")
+	testmode.SkipUnlessExhaustive(t, "it builds five notebooks, and runs 600 failovers and 30 deploys")
 	testcache.DependOnCheckout()
 
 	root, err := filepath.Abs("../..")
@@ -32,11 +32,15 @@ func TestExperimentsAsGoTests(t *testing.T) {
 		return string(data)
 	}
 
-	var page []string
-	for _, block := range regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(read("docs/experiments.md"), -1) {
-		page = append(page, block[1])
+	blocks := func(name string) (cells []string) {
+		for _, block := range regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(read(name), -1) {
+			cells = append(cells, block[1])
+		}
+		return cells
 	}
+	page, instances := blocks("docs/experiments.md"), blocks("docs/testing-your-program.md")[1]
 	require.Len(t, page, 6)
+	require.Contains(t, instances, "kafkatest.Experiment")
 
 	dir := t.TempDir()
 	computed := filepath.Join(t.TempDir(), "computed")
@@ -46,6 +50,8 @@ func TestExperimentsAsGoTests(t *testing.T) {
 		"go.mod":              fmt.Sprintf("%srequire logbook v0.0.0\nreplace logbook => %q\n", module, root),
 		"go.sum":              read("go.sum"),
 		"failover-cost.ipynb": read("notebooks/failover-cost.ipynb"),
+		"deploy-cost.ipynb":   read("notebooks/deploy-cost.ipynb"),
+		"instances.ipynb":     newNotebook(t, instances),
 		"page.ipynb":          newNotebook(t, page...),
 		"values.ipynb": newNotebook(t, `import "logbook/engine/lab"
 type Row struct{ Lost int }
@@ -63,7 +69,7 @@ lab.Save("box", Box[Row]{Row{21}})`,
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
 
-	for _, name := range []string{"failover-cost", "page", "values"} {
+	for _, name := range []string{"failover-cost", "deploy-cost", "instances", "page", "values"} {
 		_, err := nbtest.WriteKind(t.Context(), filepath.Join(dir, name+".ipynb"), nbtest.Outputs)
 		require.NoError(t, err)
 	}
