@@ -29,7 +29,8 @@ func Experiment[T any](n int, opt Options, run func(c *Cluster) T) ([]T, error) 
 	case n < 1:
 		return nil, fmt.Errorf("kafkatest: cannot make %d runs; use 1 or more", n)
 	case opt.Port != 0:
-		return nil, fmt.Errorf("kafkatest: Options.Port is %d, but runs cannot share ports; leave it at 0", opt.Port)
+		return nil, fmt.Errorf("kafkatest: Options.Port is %d, but runs cannot share ports; leave it at 0",
+			opt.Port)
 	case currentBubble() != "":
 		return nil, errors.New("kafkatest: do not call Experiment inside synctest.Test; use Start there")
 	}

@@ -164,7 +164,8 @@ func (l *Load) Stop() Report {
 	case r.Acknowledged == 0:
 		c.t.Fatal("kafkatest: the load has written nothing; let time pass before Stop, with time.Sleep")
 	case r.Lost == r.Acknowledged && unknownID != "":
-		c.t.Fatalf("kafkatest: Process.Handled got %q, but needs a record's ID, such as %q", unknownID, l.topic+"-1")
+		c.t.Fatalf("kafkatest: Process.Handled got %q, but needs a record's ID, such as %q",
+			unknownID, l.topic+"-1")
 	case r.Lost == r.Acknowledged:
 		c.t.Fatal("kafkatest: no record was handled; the service must pass each record's ID to Process.Handled")
 	}
@@ -187,7 +188,8 @@ func (l *Load) flush() map[int32]int64 {
 	c.ledger.mu.Unlock()
 
 	if err != nil {
-		c.t.Fatalf("kafkatest: the load cannot write to topic %q: %v; end the brokers' faults before Stop", l.topic, err)
+		c.t.Fatalf("kafkatest: the load cannot write to topic %q: %v; end the brokers' faults before Stop",
+			l.topic, err)
 	}
 	return last
 }
@@ -209,7 +211,8 @@ func (l *Load) awaitGroup(last map[int32]int64) {
 			}
 		}
 
-		committed, _ := kadm.NewClient(l.client).FetchOffsets(context.Background(), l.group) // fails for a new group
+		// This fails for a group that does not exist yet.
+		committed, _ := kadm.NewClient(l.client).FetchOffsets(context.Background(), l.group)
 		maps.DeleteFunc(last, func(partition int32, offset int64) bool {
 			o, ok := committed.Lookup(l.topic, partition)
 			return ok && o.At > offset
