@@ -84,6 +84,15 @@ func TestExperimentNamesWhatWentWrong(t *testing.T) {
 			instance.Freeze()
 			_ = instance.Stop()
 		},
+		`(?s)not caught up.*instance 1 is frozen; call Thaw`: func(c cluster) {
+			c.StartInstance(idle).Freeze()
+			loaded(idle)(c)
+		},
+		`(?s)not caught up.*must not wait, or call Freeze`: loaded(func(p process) error {
+			p.Do(func() { <-p.Ctx.Done() })
+			return nil
+		}),
+		`Handled got "", but`: loaded(worker("none", func(p process, r *kgo.Record) { p.Handled(string(r.Key)) })),
 		`(?s)instance 1 hangs.*experiment_test.go`: func(c cluster) {
 			_ = c.StartInstance(func(process) error { select {} }).Stop()
 		},

@@ -44,6 +44,7 @@ type Load struct {
 
 // A loadRecord is a record of a load, and what became of it.
 type loadRecord struct {
+	group     string
 	partition int32
 	offset    int64
 	err       error // of the write
@@ -55,7 +56,7 @@ type loadRecord struct {
 type ledger struct {
 	mu          sync.Mutex
 	records     map[string]*loadRecord // by ID
-	unknownID   string                 // the last that was passed to Handled
+	unknownID   *string                // the last that was passed to Handled
 	generations map[string]int32       // the highest that an instance has sent, by group
 }
 
@@ -102,7 +103,7 @@ func (c *Cluster) StartLoad(group, topic string, opt LoadOptions) *Load {
 func (l *Load) write(created time.Time, makeValue func(id string) string) {
 	ledger := &l.c.ledger
 	ledger.mu.Lock()
-	r := &loadRecord{partition: int32(len(l.records) % l.partitions), created: created}
+	r := &loadRecord{group: l.group, partition: int32(len(l.records) % l.partitions), created: created}
 	value := fmt.Sprint(l.topic, "-", len(ledger.records)+1)
 	ledger.records[value] = r
 	l.records = append(l.records, r)
@@ -120,7 +121,8 @@ func (l *Load) write(created time.Time, makeValue func(id string) string) {
 }
 
 // Handled tells a [Load] that the service has done the work for the record with an ID. It has no
-// effect in a sweep, or once the process is gone. It may be called inside an effect of Call or Do.
+// effect in a sweep, once the process is gone, or if the process has joined only other groups than
+// the load's. It may be called inside an effect of Call or Do.
 func (p *Process) Handled(id string) {
 	p.awaitThaw()
 	if p.run != nil || p.os.Gone() {
@@ -130,13 +132,18 @@ func (p *Process) Handled(id string) {
 		p.fail("handled a record without its process's connections, so no kill could cut it off. %s", wiringAdvice)
 	}
 
+	p.mu.Lock()
+	groups := maps.Clone(p.groups)
+	p.mu.Unlock()
+
 	ledger := &p.cluster.ledger
 	ledger.mu.Lock()
 	defer ledger.mu.Unlock()
-	if r := ledger.records[id]; r != nil {
+	switch r := ledger.records[id]; {
+	case r == nil:
+		ledger.unknownID = &id
+	case groups[r.group] || len(groups) == 0:
 		r.handled = append(r.handled, time.Now())
-	} else {
-		ledger.unknownID = id
 	}
 }
 
@@ -153,7 +160,7 @@ func (l *Load) Stop() Report {
 	l.stopWriting()
 	l.awaitGroup(l.flush())
 
-	var unknownID string
+	var unknownID *string
 	c.betweenEffects(func() { // so that the test may read its fakes
 		c.ledger.mu.Lock()
 		defer c.ledger.mu.Unlock()
@@ -163,9 +170,9 @@ func (l *Load) Stop() Report {
 	switch r := l.report; {
 	case r.Acknowledged == 0:
 		c.t.Fatal("kafkatest: the load has written nothing; let time pass before Stop, with time.Sleep")
-	case r.Lost == r.Acknowledged && unknownID != "":
+	case r.Lost == r.Acknowledged && unknownID != nil:
 		c.t.Fatalf("kafkatest: Process.Handled got %q, but needs a record's ID, such as %q",
-			unknownID, l.topic+"-1")
+			*unknownID, l.topic+"-1")
 	case r.Lost == r.Acknowledged:
 		c.t.Fatal("kafkatest: no record was handled; the service must pass each record's ID to Process.Handled")
 	}
@@ -202,13 +209,19 @@ func (l *Load) awaitGroup(last map[int32]int64) {
 
 	var idle time.Duration // a sum of pauses, so that a stall of the test counts as only one
 	for waiting := -1; ; {
-		isRunning, exits := false, ""
+		isRunning, causes := false, ""
 		for _, i := range c.startedInstances() {
 			isRunning = isRunning || !i.p.os.Gone()
 			i.requireNoProblem()
 			if text := i.unseenError(); text != "" {
-				exits += "\n" + text
+				causes += "\n" + text
 			}
+			if i.p.thawed.Load() != nil && !i.p.os.Gone() {
+				causes += "\n" + i.p.name + " is frozen; call Thaw or Kill"
+			}
+		}
+		if len(c.effects) > 0 {
+			causes += "\nan effect of Call or Do is running; it must not wait, or call Freeze or Kill"
 		}
 
 		// This fails for a group that does not exist yet.
@@ -227,12 +240,12 @@ func (l *Load) awaitGroup(last map[int32]int64) {
 			return
 		case len(last) > 0 && !isRunning:
 			c.t.Fatalf("kafkatest: group %q has not caught up, and no instance is running; "+
-				"start one before Load.Stop%s", l.group, exits)
+				"start one before Load.Stop%s", l.group, causes)
 		case idle >= c.patience():
 			c.t.Fatalf("kafkatest: group %q has not caught up: for %v it has handled nothing new, and has not "+
 				"committed the end of partitions %v of topic %q. Check the group's name, and that the service "+
 				"commits and uses its process's connections%s",
-				l.group, idle, slices.Sorted(maps.Keys(last)), l.topic, exits)
+				l.group, idle, slices.Sorted(maps.Keys(last)), l.topic, causes)
 		}
 
 		pause := max(100*time.Millisecond, idle/20)

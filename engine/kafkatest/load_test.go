@@ -20,9 +20,13 @@ var threePartitions = kafkatest.Options{InMemory: true, Topics: map[string]int{"
 // worker returns a consumer that takes 20 ms for each order, and then passes it to handle. It
 // commits only while it blocks rebalances, so it needs no build tag in virtual time.
 func worker(flaw string, handle func(*kafkatest.Process, *kgo.Record)) func(*kafkatest.Process) error {
+	return workerIn("billing", flaw, handle)
+}
+
+func workerIn(group, flaw string, handle func(*kafkatest.Process, *kgo.Record)) func(*kafkatest.Process) error {
 	return func(p *kafkatest.Process) error {
 		client, err := kgo.NewClient(append([]kgo.Opt{
-			kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.Balancers(kgo.RangeBalancer()),
+			kgo.ConsumerGroup(group), kgo.ConsumeTopics("orders"), kgo.Balancers(kgo.RangeBalancer()),
 			kgo.SessionTimeout(6 * time.Second), kgo.HeartbeatInterval(time.Second),
 			kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(),
 		}, p.Opts...)...)
@@ -149,6 +153,19 @@ func TestReportEqualsAPlainCount(t *testing.T) {
 		assert.Equal(t, flaw == "commits first", lost > 0, flaw)
 		assert.Equal(t, flaw != "commits first", doubled > 0, flaw)
 	}
+}
+
+func TestLoadCountsOnlyItsOwnGroup(t *testing.T) {
+	t.Parallel()
+	reports, err := kafkatest.Experiment(1, threePartitions, func(c *kafkatest.Cluster) kafkatest.Report {
+		c.StartInstance(workerIn("billing", "none", reportHandled))
+		c.StartInstance(workerIn("audit", "repeats", reportHandled))
+		load := c.StartLoad("billing", "orders", kafkatest.LoadOptions{Rate: 10})
+		time.Sleep(5 * time.Second)
+		return load.Stop()
+	})
+	require.NoError(t, err)
+	assert.Regexp(t, `^50 acknowledged, 0 lost, 0 doubled;`, reports[0].String())
 }
 
 func TestLoadKeepsItsRateAndValuesThroughAFailover(t *testing.T) {
