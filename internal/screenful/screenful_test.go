@@ -57,7 +57,7 @@ var programs = map[string]func(){
 	"recursion": func() {
 		debug.SetMaxStack(1 << 20)
 		Begin()
-		recurse()
+		println(recurse())
 	},
 	"endless": func() {
 		end := Begin()

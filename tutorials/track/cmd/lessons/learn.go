@@ -70,7 +70,8 @@ func newLearner(root, number string) (*learner, error) {
 	case e != nil:
 		l.open(e)
 	case number != "" || numbers == nil:
-		return nil, fmt.Errorf("lesson %q has no exercise for an editor; choose one of %s", number, strings.Join(numbers, ", "))
+		return nil, fmt.Errorf("lesson %q has no exercise for an editor; choose one of %s. "+
+			"The tour has no exercise, and those of On call need make notebook", number, strings.Join(numbers, ", "))
 	case !l.next():
 		l.current = l.exercises[len(l.exercises)-1]
 		l.regrade()
@@ -93,13 +94,13 @@ func (l *learner) runInTerminal(ctx context.Context, root string) error {
 
 	shown := ""
 	l.run(ctx, readKeys(os.Stdin), saves, func() {
-		width, _, err := term.GetSize(int(os.Stdout.Fd()))
+		width, height, err := term.GetSize(int(os.Stdout.Fd()))
 		if err != nil || width < 20 {
-			width = 80
+			width, height = 80, 24
 		}
 
 		const clearScreen = "\x1b[H\x1b[2J"
-		if text := l.screen(min(width, 100)) + "\n\n" + l.prompt(); text != shown {
+		if text := l.frame(width, height); text != shown {
 			shown = text
 			fmt.Print(clearScreen, strings.ReplaceAll(text, "\n", "\r\n"))
 		}
@@ -162,7 +163,7 @@ func debounce(ctx context.Context, events <-chan fsnotify.Event, errs <-chan err
 		select {
 		case <-ctx.Done():
 			return
-		case <-errs: // events were lost, and the next save has new ones
+		case <-errs: //nolint:errcheck // events were lost, and the next save has new ones
 		case e := <-events:
 			dir, name := filepath.Split(e.Name)
 			if filepath.Ext(name) == ".go" && name[0] != '.' && e.Op != fsnotify.Chmod {

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"strings"
+	"unicode/utf8"
 
 	"logbook/tutorials/internal/course"
 	"logbook/tutorials/track"
@@ -40,10 +41,23 @@ func (l *learner) screen(width int) string {
 	return course.Wrap(strings.Join(append(parts, verdict), "\n\n"), width)
 }
 
+// frame returns the screen and its keys for a terminal, and says if the top will be out of sight.
+func (l *learner) frame(width, height int) string {
+	screen, prompt := l.screen(min(width, 100))+"\n", "\n"+l.prompt()
+	rows := 0
+	for line := range strings.SplitSeq(screen+prompt, "\n") {
+		rows += 1 + max(0, utf8.RuneCountInString(line)-1)/width
+	}
+	if rows > height {
+		screen += "(This does not fit, so scroll up for the rest.)"
+	}
+	return screen + prompt
+}
+
 // list returns the state of each exercise, in two columns.
 func (l *learner) list() string {
 	rows := make([]string, (len(l.exercises)+1)/2)
-	solved := 0
+	solved, bound := 0, ""
 	for i, e := range l.exercises {
 		mark, state := " ", "-"
 		if e == l.current {
@@ -55,14 +69,14 @@ func (l *learner) list() string {
 			state = "passed"
 			solved++
 		case e.isStale:
-			state = "grading"
+			state, bound = "grading", "at least "
 		case e.verdict.State == track.Failing:
 			state = "failing"
 		}
 		rows[i%len(rows)] += fmt.Sprintf("%s %s %-25.25s %-8s", mark, e.Number, e.Title, state)
 	}
-	return fmt.Sprintf("You have solved %d of %d exercises. Those after 11 are extras.\n\n%s\n",
-		solved, len(l.exercises), strings.Join(rows, "\n"))
+	return fmt.Sprintf("You have solved %s%d of %d exercises. Those after 11 are extras.\n\n%s\n",
+		bound, solved, len(l.exercises), strings.Join(rows, "\n"))
 }
 
 // prompt returns the line below the screen.
