@@ -16,7 +16,7 @@
 //
 // Lesson names or numbers after the flags select those lessons. Weave never overwrites a notebook whose cells were
 // edited in Jupyter. It also generates the contents notebook and the maps of the course, from the phases in
-// internal/course; the name "contents" selects that notebook for -run. The names "experiment" and "failover-cost" select
+// internal/course; the name "contents" selects that notebook for -run. The names in course.Starters select
 // the starter notebooks, which have no source: -run checks their stored outputs and runs their tests.
 //
 // For a notebook that is not a lesson, use "logbook notebook test". Both read cells with package internal/notebook/cells.
