@@ -98,17 +98,36 @@ func TestReportEqualsAPlainCount(t *testing.T) {
 	for _, flaw := range []string{"none", "commits first", "repeats"} {
 		outcomes, err := kafkatest.Experiment(seeds, threePartitions, func(c *kafkatest.Cluster) outcome {
 			seen := map[string][]time.Time{}
-			service := worker(flaw, func(p *kafkatest.Process, r *kgo.Record) {
+			handle := func(p *kafkatest.Process, r *kgo.Record) {
 				p.Do(func() { seen[string(r.Value)] = append(seen[string(r.Value)], time.Now()) })
 				reportHandled(p, r)
+			}
+			service := worker(flaw, handle)
+
+			// The first kill comes between a record's work and its commit, so that every flaw shows.
+			exposed := make(chan struct{})
+			first := worker(flaw, func(p *kafkatest.Process, r *kgo.Record) {
+				if flaw == "commits first" {
+					defer handle(p, r)
+				} else {
+					handle(p, r)
+				}
+				select {
+				case exposed <- struct{}{}:
+					time.Sleep(time.Millisecond)
+				default:
+				}
 			})
-			instances := []*kafkatest.Instance{c.StartInstance(service), c.StartInstance(service)}
+			instances := []*kafkatest.Instance{c.StartInstance(first), c.StartInstance(service)}
 			time.Sleep(5 * time.Second)
 
 			began, rebalances := time.Now(), 0
 			load := c.StartLoad("billing", "orders", kafkatest.LoadOptions{Rate: 30})
 			for i := range 1 + c.Rand().N(2) {
 				time.Sleep(time.Second + c.Rand().N(time.Second))
+				if i == 0 {
+					<-exposed
+				}
 				instances[i].Kill()
 				time.Sleep(9 * time.Second)
 				c.StartInstance(service)
