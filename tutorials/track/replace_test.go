@@ -18,6 +18,8 @@ func TestStartAfterAFullDisk(t *testing.T) {
 	}
 
 	dir := newProject(t)
+	writeFile(t, filepath.Join(dir, "tutorials", "glossary.md"), "") // or Start repairs the links to it
+
 	const script = `ulimit -f 16 && exec "$0" -test.v -test.run "$1"`
 	child := exec.Command("sh", "-c", script, os.Args[0], t.Name())
 	child.Env = append(os.Environ(), variable+"="+dir)
