@@ -88,7 +88,10 @@ func cutCrash(output string) (before, cause string) {
 	cause, stack := output[at[0]:at[1]], output[at[1]:]
 	if strings.HasPrefix(cause, "runtime: ") {
 		cause = "the stack overflowed; look for endless recursion"
-		_, stack, _ = strings.Cut(stack, " frames elided") // the innermost call may not be the recursive one
+		// The innermost call may not be the recursive one, but a grader's trace has only the first frames.
+		if _, outer, ok := strings.Cut(stack, " frames elided"); ok {
+			stack = outer
+		}
 	}
 	return output[:at[0]], cause + graded.Place(stack)
 }
