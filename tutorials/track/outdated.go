@@ -43,8 +43,9 @@ func (f starterFile) outdates(path string) bool {
 		return true
 	}
 
-	latest := version(current)
-	return latest != "" && version(old) != latest && !ipynb.SameCells(old, current)
+	copied, latest := versions(old), versions(current)
+	isLatest := slices.ContainsFunc(copied, func(digest string) bool { return slices.Contains(latest, digest) })
+	return len(latest) > 0 && !isLatest && !ipynb.SameCells(old, current)
 }
 
 // outdatesSource reports whether path is a copy of another version of f, a file of an exercise.
@@ -56,15 +57,21 @@ func (f starterFile) outdatesSource(path string) bool {
 	return err == nil && copied != "" && copied != latest
 }
 
-// version returns the digest that a notebook had before any edits. It is empty for a notebook that was not generated,
-// such as the experiment, and for copies made before release 1.2.
-func version(notebook []byte) string {
+// versions returns the digests that a copy and its tracked notebook had before any edits. They differ if the copy's
+// links were rewritten. A notebook that was not generated, such as the experiment, has neither, nor has a copy made
+// before release 1.2. A copy of an edited notebook lacks the first, and one made before release 1.8 the second.
+func versions(notebook []byte) (digests []string) {
 	var n struct {
 		Metadata map[string]any `json:"metadata"`
 	}
 	if err := json.Unmarshal(notebook, &n); err != nil {
-		return ""
+		return nil
 	}
-	digest, _ := n.Metadata[ipynb.DigestKey].(string)
-	return digest
+
+	for _, key := range []string{ipynb.DigestKey, ipynb.OriginKey} {
+		if digest, _ := n.Metadata[key].(string); digest != "" {
+			digests = append(digests, digest)
+		}
+	}
+	return digests
 }

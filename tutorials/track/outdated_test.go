@@ -1,6 +1,7 @@
 package track
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -23,6 +24,44 @@ func TestEditedCopiesOfThisVersionAreNotOutdated(t *testing.T) {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, file), []byte(edited), 0o644))
 	}
 	assert.Empty(t, Outdated(dir))
+}
+
+// The lesson has a picture, so its copy has other links, and another digest, than the tracked notebook.
+func TestEditsOfTheTrackedNotebookDoNotChangeWhatIsOutdated(t *testing.T) {
+	const lesson = "![A log](images/log.svg)"
+	publish := func(t *testing.T, dir, generated, edit string) {
+		writeFile(t, filepath.Join(dir, "notebooks", "00-tour.ipynb"), fmt.Sprintf(
+			`{"metadata": {%q: %q}, "cells": [{"cell_type": "markdown", "source": %q}]}`,
+			ipynb.DigestKey, ipynb.Digest([]string{lesson + generated}), lesson+generated+edit))
+	}
+
+	for _, editBeforeCopy := range []string{"", " an early note"} {
+		for _, edit := range []string{"", " a later note"} {
+			for release, want := range map[string][]string{"v1": nil, "v2": {"00-tour"}} {
+				t.Run(release+editBeforeCopy+edit, func(t *testing.T) {
+					dir := t.TempDir()
+					publish(t, dir, "v1", editBeforeCopy)
+					_, err := Start(dir)
+					require.NoError(t, err)
+					answered := strings.Replace(readFile(t, dir, mine, "00-tour.ipynb"), "A log", "My answer", 1)
+					writeFile(t, filepath.Join(dir, mine, "00-tour.ipynb"), answered)
+
+					publish(t, dir, release, edit)
+					assert.Equal(t, want, Outdated(dir))
+				})
+			}
+		}
+	}
+}
+
+func TestAnEarlierReleasesCopyIsOutdatedBesideAnEditedNotebook(t *testing.T) {
+	_, answered := copyFrom12(t)
+	dir := projectWith(t, map[string]string{currentName: answered})
+	edited := strings.Replace(readFile(t, dir, "notebooks", currentName), `"source": [`, `"source": ["my note",`, 1)
+	require.True(t, ipynb.Edited([]byte(edited)))
+	writeFile(t, filepath.Join(dir, "notebooks", currentName), edited)
+
+	assert.Equal(t, []string{"21-manual-failover"}, Outdated(dir))
 }
 
 func TestResettingAnOutdatedCopyKeepsTheBuildStep(t *testing.T) {

@@ -13,6 +13,9 @@ import (
 // DigestKey is the metadata key of the digest.
 const DigestKey = "logbook_digest"
 
+// OriginKey is the metadata key under which a copy keeps the digest that its original was given.
+const OriginKey = "logbook_origin"
+
 // Digest returns the digest of a notebook's cell sources. It ignores empty cells, since Jupyter
 // appends one when the reader runs the last cell.
 func Digest(sources []string) string {
@@ -74,7 +77,8 @@ func encodeOutputs(data []byte) ([]byte, error) {
 }
 
 // ClearOutputs returns a copy of a notebook without outputs and execution counts. If unedited is
-// set, the copy gets a new digest; otherwise it has none, and counts as edited.
+// set, the copy gets a new digest; otherwise it has none, and counts as edited. Either way, it keeps
+// the stored digest under OriginKey.
 func ClearOutputs(data []byte, unedited bool) ([]byte, error) {
 	n, err := Parse(data)
 	if err != nil {
@@ -85,6 +89,9 @@ func ClearOutputs(data []byte, unedited bool) ([]byte, error) {
 		n.Cells[i].ExecutionCount = nil
 	}
 
+	if digest, ok := n.Metadata[DigestKey]; ok {
+		n.Metadata[OriginKey] = digest
+	}
 	delete(n.Metadata, DigestKey)
 	if unedited {
 		n.UpdateDigest()
