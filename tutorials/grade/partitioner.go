@@ -17,6 +17,7 @@ import (
 
 	"logbook/engine/lab"
 	"logbook/engine/topic/topictest"
+	"logbook/internal/fairtime"
 )
 
 // These environment variables are set in the process that Partitioner starts.
@@ -161,7 +162,7 @@ func sampleAfterRestart(name string, want []byte, args []string) ([]byte, error)
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := fairtime.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	output := filepath.Join(dir, "partitions")
 	cmd := exec.CommandContext(ctx, program, args...)

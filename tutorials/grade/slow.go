@@ -1,8 +1,10 @@
 package grade
 
 import (
+	"context"
 	"time"
 
+	"logbook/internal/fairtime"
 	"logbook/internal/screenful"
 )
 
@@ -13,15 +15,13 @@ func unlessSlow(check func() error) error {
 	verdict := make(chan error, 1)
 	go func() { verdict <- check() }()
 
-	// The wait is in ticks, so that a stall uses up only one.
-	for range 20 {
-		select {
-		case err := <-verdict:
-			return err
-		case <-time.After(100 * time.Millisecond):
-		}
+	limit, cancel := fairtime.WithTimeout(context.Background(), 2*time.Second)
+	defer cancel()
+	select {
+	case err := <-verdict:
+		return err
+	case <-limit.Done():
+		screenful.Abandon()
+		return nil
 	}
-
-	screenful.Abandon()
-	return nil
 }

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"logbook/internal/fairtime"
 	"logbook/internal/interrupt"
 )
 
@@ -82,17 +83,28 @@ func (e missingTestError) Error() string {
 // position matches a source location. Compiler errors and panics have one; failures of the go command itself do not.
 var position = regexp.MustCompile(`\.go:\d+`)
 
+// stepTimeout ends a test that hangs outside its checks, which have shorter limits.
+const stepTimeout = 3 * time.Minute
+
 func runStep(ctx context.Context, root string, s Step) (Result, error) {
 	r := Result{Step: s, State: NotBegun}
 	if _, err := os.Stat(filepath.Join(root, mine, s.Part)); err != nil {
 		return r, fmt.Errorf("%s/%s is missing; run make start to restore it", mine, s.Part)
 	}
+	limit, cancel := fairtime.WithTimeout(ctx, stepTimeout) // that of go test is on the wall clock
+	defer cancel()
 	// Vet could fail a correct answer over a debugging Printf.
-	cmd := exec.CommandContext(ctx, "go", "test", "-json", "-vet=off", "-timeout", "3m", "-run", "^TestLesson"+s.Lesson+"$", "./"+mine+"/"+s.Part)
+	cmd := exec.CommandContext(limit, "go", "test", "-json", "-vet=off", "-timeout", "0", "-run", "^TestLesson"+s.Lesson+"$", "./"+mine+"/"+s.Part)
 	cmd.Dir = root
 	var out, problems bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &problems
 	err := interrupt.RunGroup(cmd)
+	if errors.Is(limit.Err(), context.DeadlineExceeded) && ctx.Err() == nil {
+		r.State = Failing
+		r.Output = fmt.Sprintf("timed out after %v: look for an infinite loop or a deadlock, "+
+			"also in init functions\n", stepTimeout)
+		return r, nil
+	}
 	if _, ended := errors.AsType[*exec.ExitError](err); err != nil && !ended || ctx.Err() != nil {
 		return r, fmt.Errorf("running go test: %w", errors.Join(err, ctx.Err()))
 	}

@@ -15,7 +15,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"logbook/engine/internal/clients/bench"
 	"logbook/engine/kafkatest"
 	"logbook/engine/opener"
 	"logbook/engine/record"
@@ -23,6 +22,7 @@ import (
 	"logbook/engine/stream"
 	"logbook/engine/web"
 	"logbook/engine/workbench"
+	"logbook/internal/fairtime"
 )
 
 // BenchmarkFilter finds 200 of 500,000 JSON records by their last field. It reports the CPU time of each interface, in
@@ -136,9 +136,9 @@ func measureCPU(b *testing.B, ways map[string]filterWay) map[string]time.Duratio
 	used := map[string]time.Duration{}
 	for b.Loop() {
 		for name, way := range ways {
-			before := bench.CPUTime()
+			before := fairtime.CPUTime()
 			n, outside := way()
-			used[name] += bench.CPUTime() - before + outside
+			used[name] += fairtime.CPUTime() - before + outside
 			require.Equal(b, benchMatches, n, name)
 		}
 	}

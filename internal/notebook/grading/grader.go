@@ -18,6 +18,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"logbook/internal/fairtime"
 	"logbook/internal/notebook/nbtest"
 	"logbook/internal/notebook/nbtest/expect"
 	"logbook/internal/notebook/nbtest/runner"
@@ -403,7 +404,7 @@ func (g *grader) try(
 // runPreparation runs what a cell does without the answers. If that fails, and a check depends on
 // it, the teacher's solution fails too.
 func (g *grader) runPreparation(ctx context.Context, run *nbtest.Run, c *Cell) {
-	ctx, cancel := context.WithTimeout(ctx, teacherLimit)
+	ctx, cancel := fairtime.WithTimeout(ctx, teacherLimit)
 	defer cancel()
 	if err := run.RunCommandsOf(ctx, c.step); err == nil && g.programs[c] != "" {
 		run.RunProgram(ctx, g.programs[c])
@@ -422,11 +423,14 @@ func (g *grader) tryCheck(ctx context.Context, run *nbtest.Run, k *check, p *pro
 	if isKnown {
 		limit = (runLimit + 5*expected.duration).Round(time.Second)
 	}
-	limited, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it was stopped after %v", limit))
+	limited, cancel := fairtime.WithTimeout(ctx, limit)
 	defer cancel()
 
 	start := time.Now()
 	outcome := run.RunProgram(limited, executable)
+	if errors.Is(outcome.Err, context.DeadlineExceeded) {
+		outcome.Err = fmt.Errorf("it was stopped after %v", limit)
+	}
 	t := trial{isBuilt: true, errors: p.errors, verdicts: len(outcome.Grades), duration: time.Since(start)}
 	t.status, t.reason = g.judge(outcome, max(1, expected.verdicts))
 	t.isLate = t.status == Failing && (limited.Err() != nil || timedOut.MatchString(t.reason))
@@ -471,18 +475,17 @@ func (g *grader) build(ctx context.Context, p *program) (string, error) {
 	if g.expected != nil {
 		limit = buildLimit
 	}
-	tooSlow := fmt.Errorf("the build did not end within %v", limit)
-	ctx, cancel := context.WithTimeoutCause(ctx, limit, tooSlow)
+	limited, cancel := fairtime.WithTimeout(ctx, limit)
 	defer cancel()
 
 	for range maxBuilds {
 		var executable string
-		code, err := p.code(ctx, g.workspace, g.lastLine)
+		code, err := p.code(limited, g.workspace, g.lastLine)
 		if err == nil {
-			executable, err = g.workspace.Build(ctx, p.cell.step, code)
+			executable, err = g.workspace.Build(limited, p.cell.step, code)
 		}
-		if errors.Is(err, tooSlow) {
-			p.errors = append(p.errors, err.Error())
+		if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
+			p.errors = append(p.errors, fmt.Sprintf("the build did not end within %v", limit))
 			return "", nil
 		}
 		failure, ok := errors.AsType[*nbtest.BuildError](err)

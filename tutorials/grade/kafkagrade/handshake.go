@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"logbook/engine/lab"
+	"logbook/internal/fairtime"
 	"logbook/tutorials/internal/graded"
 )
 
@@ -69,7 +70,7 @@ func checkHandshake(respond Responder) error {
 	go lab.Answer(listener, respond)
 	client := lab.Must(kgo.NewClient(kgo.SeedBrokers(listener.Addr().String()), kgo.RequestRetries(0)))
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, cancel := fairtime.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
 	// Ask the seed directly, so that the client never dials an address that a wrong answer advertises.
 	metadata, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, client.SeedBrokers()[0])

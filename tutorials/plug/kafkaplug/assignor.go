@@ -17,6 +17,7 @@ import (
 
 	"logbook/engine/group"
 	"logbook/engine/lab"
+	"logbook/internal/fairtime"
 	"logbook/tutorials/grade"
 	"logbook/tutorials/internal/graded"
 	"logbook/tutorials/plug"
@@ -46,7 +47,7 @@ func Assignor(assign Assign) plug.Verdict {
 		callAssignor(name, assign, subscribers) // an unsolved or broken answer needs no broker
 		lab.StartBroker(brokerName)
 		defer lab.StopBroker(brokerName)
-		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+		ctx, cancel := fairtime.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
 		seed := kgo.SeedBrokers(lab.KafkaBroker(brokerName))
 		producer := lab.Must(kgo.NewClient(seed, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(50*time.Millisecond)))

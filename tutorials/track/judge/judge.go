@@ -3,6 +3,7 @@
 package judge
 
 import (
+	"context"
 	"fmt"
 	"runtime"
 	"runtime/debug"
@@ -12,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"logbook/internal/fairtime"
 	"logbook/internal/race"
 )
 
@@ -82,18 +84,18 @@ func runGuarded(run func() error, timeout time.Duration, maxHeap uint64) (stop s
 		}()
 		ended <- end{"", run()}
 	}()
-	late, look := time.NewTimer(timeout), time.NewTicker(50*time.Millisecond)
-	defer late.Stop()
-	defer look.Stop()
+	limit, cancel := fairtime.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	look := time.Tick(50 * time.Millisecond)
 	for {
 		select {
 		case e := <-ended:
 			return e.stop, e.err
-		case <-late.C:
+		case <-limit.Done():
 			return skippedAfterHang, fmt.Errorf("timed out after %s%s: "+
 				"look for an infinite loop or a deadlock, and remove debugging prints",
 				timeout, userLocation(checkStack()))
-		case <-look.C:
+		case <-look:
 			if heapExceeds(maxHeap) {
 				return skippedAfterHang, fmt.Errorf("used more than %d MiB of memory%s: look for an infinite loop that appends", maxHeap>>20, userLocation(checkStack()))
 			}

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/HdrHistogram/hdrhistogram-go"
+
+	"logbook/internal/fairtime"
 )
 
 // Result is the result of one measurement.
@@ -71,13 +73,13 @@ func (b *Workload) startMeasurement() *measurement {
 	from := time.Now().Add(b.WarmUp)
 	c := &measurement{start: from, end: from.Add(b.Duration), times: hdrhistogram.New(1, int64(maxLatency), 3)}
 	time.AfterFunc(b.WarmUp, func() {
-		used := CPUTime()
+		used := fairtime.CPUTime()
 		c.mu.Lock()
 		c.cpu = used
 		c.mu.Unlock()
 	})
 
-	c.endCPU = sync.OnceValue(CPUTime)
+	c.endCPU = sync.OnceValue(fairtime.CPUTime)
 	time.AfterFunc(time.Until(c.end), func() { c.endCPU() })
 	return c
 }
