@@ -494,7 +494,7 @@ func TestOpenDoesNotWaitForUnreadablePartition(t *testing.T) {
 // A program that imports only this package reads every codec that a broker or a copy may have stored. The test binary
 // links the codecs anyway, so this checks the package's own dependencies.
 func TestEngineLinksEveryCodec(t *testing.T) {
-	testcache.DependOnCheckout()
+	testcache.DependOnPackages("./engine")
 	out, err := exec.Command("go", "list", "-deps", ".").Output()
 	require.NoError(t, err)
 	assert.Contains(t, strings.Fields(string(out)), "logbook/engine/record/compression")

@@ -26,7 +26,7 @@ func runOffline(t *testing.T, dir, name string, args ...string) string {
 // copies of the project share one build cache.
 func runWithEnv(t *testing.T, env []string, dir, name string, args ...string) string {
 	t.Helper()
-	testcache.DependOnCheckout()
+	testcache.DependOn("go.mod", "go.sum", "docs", "engine", "internal", "tools")
 	cmd := exec.Command(name, args...)
 	cmd.Dir = dir
 	cmd.Env = append(append(os.Environ(), "GOFLAGS=-mod=mod -trimpath", "GOWORK=off"), env...)
@@ -165,7 +165,6 @@ func main() { println(len(lab.Departures(0, 5)), lab.Fresh("my-log")) }
 
 func TestLessonCommandsInPathWithSpace(t *testing.T) {
 	testmode.SkipUnlessExhaustive(t, "it compiles the command again")
-	testcache.DependOnCheckout()
 	if _, err := exec.LookPath("make"); err != nil {
 		t.Skip("make is not installed")
 	}
@@ -187,7 +186,6 @@ func TestLessonCommandsInPathWithSpace(t *testing.T) {
 // The project, its recipes and a reader's earlier work all work under a different module path.
 func TestRenamingTheModule(t *testing.T) {
 	testmode.SkipUnlessExhaustive(t, "it copies the project")
-	testcache.DependOnCheckout()
 	for _, program := range []string{"make", "getconf"} {
 		if _, err := exec.LookPath(program); err != nil {
 			t.Skipf("%s is not installed", program)

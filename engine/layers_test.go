@@ -93,7 +93,7 @@ type goPackage struct {
 }
 
 func enginePackages(t *testing.T) []goPackage {
-	testcache.DependOnCheckout()
+	testcache.DependOn("engine")
 	out, err := exec.Command("go", "list", "-json=ImportPath,Name,Doc,Imports", "./...").Output()
 	require.NoError(t, err)
 	var packages []goPackage
@@ -144,7 +144,7 @@ func TestImportsPointUpTheList(t *testing.T) {
 
 // Some packages must not depend on certain others, even indirectly. Most of these rules keep binaries small.
 func TestForbiddenDependencies(t *testing.T) {
-	testcache.DependOnCheckout()
+	testcache.DependOn("engine", "internal")
 	for name, heavy := range map[string][]string{
 		"client":      {"vfs", "commitlog", "replica", "node", "service"},
 		"stream":      {"vfs", "commitlog"},

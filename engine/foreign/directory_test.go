@@ -24,7 +24,7 @@ import (
 
 // generateFixtures creates data directories with a Python script that shares no code with this package.
 func generateFixtures(t testing.TB) (dir string, expected map[string][]string) {
-	testcache.DependOnCheckout()
+	testcache.DependOn("testdata/seeds")
 	python, err := exec.LookPath("python3")
 	if err != nil {
 		t.Skip("python3 is not installed")

@@ -335,7 +335,8 @@ func TestSweepReleasesFinishedRuns(t *testing.T) {
 
 func TestSweepOtherClients(t *testing.T) {
 	testmode.SkipUnlessExhaustive(t, "it builds sarama, and waits on the real clock")
-	testcache.DependOnCheckout()
+	testcache.DependOn("engine/kafkatest/clienttest")
+	testcache.DependOnPackages("./engine/kafkatest")
 	cmd := exec.CommandContext(t.Context(), "go", "test", "-C", "clienttest", "-count=1", "-vet=off")
 	cmd.Env = append(os.Environ(), "GOWORK=auto")
 	out, err := cmd.CombinedOutput()

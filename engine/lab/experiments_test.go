@@ -22,7 +22,7 @@ import (
 // The write-ups and the manual's experiments pass as Go tests in a module of their own.
 func TestExperimentsAsGoTests(t *testing.T) {
 	testmode.SkipUnlessExhaustive(t, "it builds five notebooks, and runs 600 failovers and 30 deploys")
-	testcache.DependOnCheckout()
+	testcache.DependOn("go.mod", "go.sum", "engine", "internal")
 
 	root, err := filepath.Abs("../..")
 	require.NoError(t, err)

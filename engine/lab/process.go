@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"github.com/janpfeifer/gonb/gonbui"
+
+	"logbook/internal/testcache"
 )
 
 // In a tutorial notebook, a broker keeps running after the cell that started it has finished. Its PID and addresses
@@ -106,6 +108,7 @@ func RestartBroker(lesson string) string {
 
 // buildCommand builds the logbook command, unless it is up to date, and returns its path.
 var buildCommand = sync.OnceValue(func() string {
+	testcache.DependOnCommand()
 	dir, ok := buildDir("bin")
 	binary := filepath.Join(dir, "logbook")
 	if !ok {
@@ -122,7 +125,8 @@ var buildCommand = sync.OnceValue(func() string {
 	if out, err := build.CombinedOutput(); err != nil {
 		panic(fmt.Sprintf("lab: building the logbook command: %v\n%s", err, out))
 	}
-	must(os.Rename(private, binary))
+	// os.Rename would stat the binary. Other tests touch it, so go test could never reuse this one's result.
+	must(syscall.Rename(private, binary))
 	return binary
 })
 

@@ -8,12 +8,10 @@ import (
 
 	"logbook/engine/internal/testkit/testmode"
 	"logbook/engine/lab"
-	"logbook/internal/testcache"
 )
 
 func TestKillBrokerInANarrowTerminal(t *testing.T) {
 	testmode.SkipUnlessExhaustive(t, "it builds a broker")
-	testcache.DependOnCheckout()
 	t.Setenv("LOGBOOK_LAB", t.TempDir())
 	// The ps command truncates its output to COLUMNS. The broker process must be recognized even in a narrow terminal.
 	t.Setenv("COLUMNS", "20")

@@ -1,11 +1,14 @@
 package lab
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"runtime"
 	"strings"
+
+	"logbook/internal/testcache"
 )
 
 // Source returns the absolute path of a file, given its path relative to the project root.
@@ -15,6 +18,10 @@ func Source(name string) string {
 	if !ok {
 		panic(fmt.Sprintf("lab: cannot find Logbook's %s; "+
 			"run this in a checkout of Logbook, or build with -mod=mod and without -trimpath", name))
+	}
+
+	if !strings.HasPrefix(name, ".build/") {
+		testcache.DependOn(name)
 	}
 	return filepath.Join(root, filepath.FromSlash(name))
 }
@@ -58,11 +65,14 @@ func buildDir(name string) (dir string, ok bool) {
 
 // makeWritableDir creates dir if necessary, and checks that it accepts new entries.
 func makeWritableDir(dir string) error {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return err
-	}
-
+	// MkdirAll comes second because it stats dir, and go test would then rerun a test whenever dir changes.
 	probe, err := os.MkdirTemp(dir, ".probe")
+	if errors.Is(err, os.ErrNotExist) {
+		if err := os.MkdirAll(dir, 0o755); err != nil {
+			return err
+		}
+		probe, err = os.MkdirTemp(dir, ".probe")
+	}
 	if err != nil {
 		return err
 	}

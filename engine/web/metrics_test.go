@@ -111,7 +111,7 @@ func TestMetricsOfAnOfflineBroker(t *testing.T) {
 }
 
 func TestAlertRules(t *testing.T) {
-	testcache.DependOnCheckout()
+	testcache.DependOn("engine/web/testdata", "engine/deploy")
 	promtool, err := exec.LookPath("promtool")
 	if err != nil {
 		t.Skip("promtool is not installed (Debian package: prometheus)")

@@ -13,7 +13,9 @@ import (
 )
 
 func TestCollect(t *testing.T) {
-	testcache.DependOnCheckout()
+	testcache.DependOnCommand()
+	testcache.DependOn("engine/internal/teaching/playground")
+	testcache.DependOnPackages("./engine/internal/teaching/playground")
 	for _, target := range [][]string{
 		{"../../engine/internal/teaching/playground/wasm", "GOOS=js", "GOARCH=wasm"},
 		{"../../engine/cmd/logbook"},

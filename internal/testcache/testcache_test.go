@@ -1,9 +1,11 @@
 package testcache_test
 
 import (
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -13,47 +15,141 @@ import (
 	"logbook/internal/testcache"
 )
 
+// checkout is a module with one input of each kind, and files beside them that are none.
+var checkout = map[string]string{
+	"go.mod":                     "module example\n\ngo 1.27\n",
+	"script.py":                  "",
+	"other.py":                   "",
+	"data/deep/rows":             "",
+	"data/__pycache__/a.pyc":     "",
+	"cell/rows":                  "",
+	"docs/page.md":               "",
+	"docs/pages.go":              "package docs\nimport _ `embed`\n//go:embed page.md\nvar Page string\n",
+	"engine/cmd/logbook/main.go": "package main\nimport (_ `example/docs`; _ `example/engine/web`)\n",
+	"engine/web/web.go":          "package web\nimport `embed`\n//go:embed page\nvar Page embed.FS\n",
+	"engine/web/web_plan9.go":    "package web\n",
+	"engine/web/web_test.go":     "package web\n",
+	"engine/web/README.md":       "",
+	"engine/web/page/app.js":     "",
+	"engine/unused/unused.go":    "package unused\n",
+}
+
+var inputs = []testcache.Input{
+	{Name: "script.py"}, {Name: "absent.py"}, {Name: "data"}, {Name: "cell/rows"},
+	{Name: "./engine/cmd/logbook", IsPackage: true},
+}
+
+// guardTest declares those inputs. A subprocess declares one of them, as a lesson's cell does.
 const guardTest = `package testcache
 
 import (
+	"os"
 	"os/exec"
 	"testing"
 )
 
+func TestMain(m *testing.M) {
+	DependOn("script.py") // too early, which must not hide the next declaration
+	if os.Args[1] == "cell" {
+		DependOn("cell/rows")
+		return
+	}
+	m.Run()
+}
+
 func TestGuard(t *testing.T) {
-	DependOnCheckout()
-	if err := exec.Command("grep", "-qx", "kept", "../engine/record/rule").Run(); err != nil {
-		t.Fatal("the rule is broken")
+	DependOn("script.py", "absent.py", "data")
+	DependOnCommand()
+	if _, err := Run(exec.Command(os.Args[0], "cell")); err != nil {
+		t.Fatal(err)
 	}
 }
 `
 
-// A result comes from the cache only until a file changes that a subprocess of the test has read.
-func TestChangeOutdatesResult(t *testing.T) {
-	testcache.DependOnCheckout()
-	source, err := os.ReadFile("testcache.go")
-	require.NoError(t, err)
-	root := t.TempDir()
-	write := func(name, text string, modified time.Time) {
-		name = filepath.Join(root, name)
-		require.NoError(t, os.MkdirAll(filepath.Dir(name), 0o700))
-		require.NoError(t, os.WriteFile(name, []byte(text), 0o600))
-		require.NoError(t, os.Chtimes(name, modified, modified))
-	}
-	goTest := func() string {
-		cmd := exec.Command("go", "test", "-vet=off", "./guard")
-		cmd.Dir, cmd.Env = root, append(os.Environ(), "GOFLAGS=", "GOWORK=off")
-		out, _ := cmd.CombinedOutput()
-		return string(out)
-	}
-	written := time.Unix(1e9, 0)
-	write("go.mod", "module example\n\ngo 1.26\n", written)
-	write("guard/testcache.go", string(source), written)
-	write("guard/guard_test.go", guardTest, written)
-	write("engine/record/rule", "kept\n", written)
+// edits each append to a file or create it.
+var edits = []struct {
+	file    string
+	isInput bool
+}{
+	{"script.py", true},
+	{"absent.py", true},
+	{"data/deep/rows", true},
+	{"data/deep/new", true},
+	{"cell/rows", true},
+	{"go.mod", true},
+	{"docs/pages.go", true},
+	{"engine/cmd/logbook/main.go", true},
+	{"engine/web/web.go", true},
+	{"engine/web/web_plan9.go", true},
+	{"engine/web/new.go", true},
+	{"engine/web/page/app.js", true},
+	{"engine/web/page/new.js", true},
 
-	require.Regexp(t, `^ok `, goTest())
-	assert.Contains(t, goTest(), "(cached)")
-	write("engine/record/rule", "lost\n", written.Add(time.Second))
-	assert.Contains(t, goTest(), "the rule is broken")
+	{"other.py", false},
+	{"data/__pycache__/a.pyc", false},
+	{"docs/page.md", false},
+	{"engine/web/web_test.go", false},
+	{"engine/web/README.md", false},
+	{"engine/unused/unused.go", false},
+}
+
+func appendTo(t *testing.T, name, text string) {
+	require.NoError(t, os.MkdirAll(filepath.Dir(name), 0o700))
+	old, _ := os.ReadFile(name)
+	require.NoError(t, os.WriteFile(name, append(old, text...), 0o600))
+}
+
+// edit changes a file of the checkout, and leaves it valid.
+func edit(t *testing.T, root, file string) {
+	text := "\n"
+	if filepath.Base(file) == "new.go" {
+		text = "package web\n"
+	}
+	appendTo(t, filepath.Join(root, file), text)
+}
+
+// newCheckout writes the checkout and the guard's package, with modification times long ago.
+func newCheckout(t *testing.T) string {
+	t.Parallel()
+	root, err := filepath.EvalSymlinks(t.TempDir())
+	require.NoError(t, err)
+
+	for name, text := range checkout {
+		appendTo(t, filepath.Join(root, name), text)
+	}
+	for _, name := range []string{"testcache.go", "input.go"} {
+		source, err := os.ReadFile(name)
+		require.NoError(t, err)
+		appendTo(t, filepath.Join(root, "guard", name), string(source))
+	}
+	appendTo(t, filepath.Join(root, "guard", "guard_test.go"), guardTest)
+
+	require.NoError(t, filepath.WalkDir(root, func(name string, _ fs.DirEntry, _ error) error {
+		return os.Chtimes(name, time.Time{}, time.Unix(1e9, 0))
+	}))
+	return root
+}
+
+func TestEditRerunsOnlyATestThatDeclaredIt(t *testing.T) {
+	root := newCheckout(t)
+	isRerun := func() bool {
+		cmd := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "./guard")
+		cmd.Dir = root
+		cmd.Env = append(cmd.Environ(), "GOFLAGS=", "GOWORK=off")
+		out, err := cmd.CombinedOutput()
+		require.NoError(t, err, "%s", out)
+		return !strings.Contains(string(out), "(cached)")
+	}
+
+	require.True(t, isRerun())
+	require.False(t, isRerun())
+	for _, e := range edits {
+		edit(t, root, e.file)
+		assert.Equal(t, e.isInput, isRerun(), e.file)
+	}
+}
+
+func TestRunReturnsTheErrorOfItsProcess(t *testing.T) {
+	_, err := testcache.Run(exec.CommandContext(t.Context(), "sh", "-c", "exit 3"))
+	assert.EqualError(t, err, "exit status 3")
 }

@@ -42,7 +42,7 @@ func checkInSubtests[F any](
 
 // Every exercise cell links this package, so it must stay light.
 func TestDependencies(t *testing.T) {
-	testcache.DependOnCheckout()
+	testcache.DependOnPackages("./tutorials/grade")
 	out, err := exec.Command("go", "list", "-deps").Output()
 	require.NoError(t, err)
 	for _, heavy := range []string{"/engine/sim\n", "go.etcd.io/raft", "github.com/stretchr/testify", "net/http\n"} {

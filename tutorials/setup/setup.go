@@ -16,6 +16,7 @@ import (
 
 	"logbook/engine/lab"
 	"logbook/internal/faketb"
+	"logbook/internal/testcache"
 )
 
 // WithTB calls f with a testing.TB, so that an ordinary cell can start a test cluster. A failure panics. Cleanup
@@ -34,6 +35,7 @@ func WithTB(f func(t testing.TB)) {
 
 // Logbook runs this checkout's logbook command with the given standard input, and returns its standard output.
 func Logbook(stdin string, args ...string) string {
+	testcache.DependOnCommand()
 	return Command(stdin, lab.Source("tools/bin/logbook"), args...)
 }
 

@@ -22,7 +22,7 @@ import (
 // newReader returns a checkout after "make start". It links to this project's sources, and has its own mine.
 func newReader(t *testing.T) string {
 	t.Helper()
-	testcache.DependOnCheckout()
+	testcache.DependOn("go.mod", "go.sum", "engine", "internal", "testdata", "tutorials")
 	project, err := filepath.Abs(root)
 	require.NoError(t, err)
 

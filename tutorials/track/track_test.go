@@ -14,7 +14,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"logbook/internal/notebook/ipynb"
-	"logbook/internal/testcache"
 )
 
 const root = "../.."
@@ -33,7 +32,6 @@ func TestStartersAndSolutionsHaveTheSameJudges(t *testing.T) {
 // newProject creates a minimal checkout with only the files that Start copies.
 func newProject(t *testing.T) string {
 	t.Helper()
-	testcache.DependOnCheckout()
 	dir := filepath.Join(t.TempDir(), "courses [2026]")
 	for _, f := range slices.DeleteFunc(starterFiles(root), starterFile.isText) {
 		name, err := filepath.Rel(root, f.from)

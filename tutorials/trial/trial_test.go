@@ -233,13 +233,13 @@ func TestPlaceholdersAreNotStarted(t *testing.T) {
 
 // A rule enters a broker through service.Config.Design. In the logbook command, only the simulator sets that field.
 func TestServeCannotReachTheHooks(t *testing.T) {
-	testcache.DependOnCheckout()
+	testcache.DependOnCommand()
 	out, err := exec.Command("go", "list", "-deps", "-f", `{{if and .Module .Module.Main}}{{range .GoFiles}}{{$.Dir}}/{{.}}{{"\n"}}{{end}}{{end}}`,
 		"../../engine/cmd/logbook").Output()
 	require.NoError(t, err)
 	users := map[string]bool{}
 	for file := range strings.Lines(string(out)) {
-		name, err := filepath.Rel(lab.Source("."), strings.TrimSpace(file))
+		name, err := filepath.Rel(filepath.Dir(lab.Source("go.mod")), strings.TrimSpace(file))
 		require.NoError(t, err)
 		assert.NotRegexp(t, `^(tutorials|engine/lab)/`, filepath.ToSlash(name), "the logbook command links teaching code")
 		source, err := parser.ParseFile(token.NewFileSet(), lab.Source(name), nil, parser.SkipObjectResolution)

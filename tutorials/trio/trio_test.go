@@ -12,12 +12,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
-
-	"logbook/internal/testcache"
 )
 
 func TestRunCallsTheExperimentOnce(t *testing.T) {
-	testcache.DependOnCheckout()
 	t.Setenv("LOGBOOK_LAB", t.TempDir())
 	calls := 0
 	require.ErrorIs(t, Run("trio", "flights", func(_ context.Context, c *Cluster) error {
@@ -29,7 +26,6 @@ func TestRunCallsTheExperimentOnce(t *testing.T) {
 }
 
 func TestWaitsThatCannotEndAreExplained(t *testing.T) {
-	testcache.DependOnCheckout()
 	t.Setenv("LOGBOOK_LAB", t.TempDir())
 	require.NoError(t, Run("trio", "flights", func(ctx context.Context, c *Cluster) error {
 		var warnings strings.Builder
@@ -65,7 +61,6 @@ func TestLeaderThatStaysIsolatedIsExplained(t *testing.T) {
 
 // The pause outlasts the failure detector, which would end the lease of a leader under the default controller.
 func TestIsolatedLeaderLeadsUntilItIsKilled(t *testing.T) {
-	testcache.DependOnCheckout()
 	t.Setenv("LOGBOOK_LAB", t.TempDir())
 	require.NoError(t, Run("trio", "flights", func(ctx context.Context, c *Cluster) error {
 		producer, err := kgo.NewClient(kgo.SeedBrokers(c.Addresses...), kgo.DefaultProduceTopic("flights"), kgo.RequiredAcks(kgo.LeaderAck()),

@@ -42,7 +42,7 @@ func prompt(args, diff, result string) string {
 }
 
 func TestChangesRun(t *testing.T) {
-	testcache.DependOnCheckout()
+	testcache.DependOnPackages("./tutorials/weave/cell")
 	o := project(t, changedLesson+
 		prompt("", "-\"count\", count()\n+\"twice\", 2*count()", "twice 22")+
 		prompt(`run "Counting"`, "-const step = 1\n+const step = 5", "first\ncount 15")+

@@ -5,7 +5,7 @@
 //	go run ./tutorials/weave -run -accept    also update the expected outputs in the sources
 //	go run ./tutorials/weave -check          fail if a generated file is stale
 //	go run ./tutorials/weave -check -run     also fail if a cell fails or its output differs
-//	go run ./tutorials/weave -test           execute the sources, ignoring the tracked notebooks
+//	go run ./tutorials/weave -test           execute the sources that have not passed with the same inputs
 //	go run ./tutorials/weave -paste          paste each solution in the kernel, and run the cells below
 //	go run ./tutorials/weave -from-notebook  update the sources from edited notebooks
 //	go run ./tutorials/weave -terms          link the first use of each glossary term

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"logbook/internal/notebook/ipynb"
+	"logbook/internal/testcache"
 	"logbook/tutorials/weave/cell"
 )
 
@@ -151,32 +152,34 @@ func (o *options) runNBClient(l *lesson) (*ipynb.Notebook, error) {
 			return nil, err
 		}
 	}
-	return o.runNotebook(l.name, source)
+	return o.runNotebook(l, source)
 }
 
 // runNotebook executes a lesson's notebook, and returns it with the new outputs.
-func (o *options) runNotebook(name string, source *ipynb.Notebook) (*ipynb.Notebook, error) {
+func (o *options) runNotebook(l *lesson, source *ipynb.Notebook) (*ipynb.Notebook, error) {
 	book, err := source.Encode()
 	if err != nil {
 		return nil, err
 	}
-	data, err := o.runKernel(name, filepath.Join(o.root, "notebooks"), book)
+	data, declared, err := o.runKernel(l.name, filepath.Join(o.root, "notebooks"), book)
 	if err != nil {
 		return nil, err
 	}
+	l.declared = declared
 	return ipynb.Parse(data)
 }
 
-// runKernel executes the text of a notebook in dir, and returns it with the new outputs.
-func (o *options) runKernel(name, dir string, book []byte) ([]byte, error) {
+// runKernel executes the text of a notebook in dir, and returns it with the new outputs, and the
+// inputs that its cells have declared.
+func (o *options) runKernel(name, dir string, book []byte) ([]byte, []testcache.Input, error) {
 	tmp, err := os.CreateTemp("", "logbook-*.ipynb")
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	tmp.Close()
 	defer os.Remove(tmp.Name())
 	if err := os.WriteFile(tmp.Name(), book, 0o600); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	build := filepath.Join(o.root, ".build")
 	python := filepath.Join(build, "venv", "bin", "python")
@@ -190,7 +193,7 @@ func (o *options) runKernel(name, dir string, book []byte) ([]byte, error) {
 	cmd.Dir = dir
 	scratch, err := os.MkdirTemp("", "logbook-lesson-")
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	defer os.RemoveAll(scratch)
 	cmd.Env = append(os.Environ(),
@@ -201,13 +204,16 @@ func (o *options) runKernel(name, dir string, book []byte) ([]byte, error) {
 		"IPYTHONDIR="+filepath.Join(build, "jupyter", "ipython"),
 		"PYTHONDONTWRITEBYTECODE=", // allow bytecode caching, since pip did not precompile Jupyter's modules
 		"LOGBOOK_LAB="+scratch)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("%s: executing failed: %v\n%s\n(run: make tools, which builds the kernel and installs nbclient)", o.notebookFile(name), err, out)
+	var out bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &out, &out
+	declared, err := testcache.Run(cmd)
+	if err != nil {
+		return nil, nil, fmt.Errorf("%s: executing failed: %v\n%s\n(run: make tools, which builds the kernel and installs nbclient)", o.notebookFile(name), err, &out)
 	}
 	data, err := os.ReadFile(tmp.Name())
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	// The scratch directory differs between runs, so keep its name out of the stored outputs.
-	return bytes.ReplaceAll(data, []byte(scratch), []byte("…")), nil
+	return bytes.ReplaceAll(data, []byte(scratch), []byte("…")), declared, nil
 }

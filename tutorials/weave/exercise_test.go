@@ -22,7 +22,7 @@ import (
 // that the reader's own stay out of it.
 func testExercise(t *testing.T, l *lesson, edit func(string) string) (output string, passed bool) {
 	t.Helper()
-	testcache.DependOnCheckout()
+	testcache.DependOnPackages("./tutorials/weave/cell", "./tutorials/grade", "./tutorials/plug")
 	files, err := l.exerciseFiles()
 	require.NoError(t, err)
 	dir, err := filepath.Abs(course.ExerciseDir(l.name))

@@ -55,7 +55,7 @@ func (o *options) paste(l *lesson) error {
 		hasPasted = true
 	}
 
-	ran, err := o.runNotebook(l.name, n)
+	ran, err := o.runNotebook(l, n)
 	if err != nil {
 		return err
 	}

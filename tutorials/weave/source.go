@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"logbook/internal/notebook/cells"
-
 	"logbook/internal/notebook/nbtest"
+	"logbook/internal/testcache"
 	"logbook/tutorials/internal/course"
 )
 
@@ -17,6 +17,8 @@ type lesson struct {
 	name   string // NN-name
 	file   string // path of its README.md, from the project root
 	blocks []block
+
+	declared []testcache.Input // by its cells, in their last run in the kernel
 }
 
 type kind int

@@ -39,7 +39,7 @@ func (o *options) checkStarter(name string) error {
 	if err := os.WriteFile(file, book, 0o644); err != nil {
 		return err
 	}
-	ran, err := o.runKernel(name, dir, book)
+	ran, _, err := o.runKernel(name, dir, book)
 	if err != nil {
 		return err
 	}

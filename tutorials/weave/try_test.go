@@ -18,7 +18,7 @@ import (
 )
 
 func TestProgramPrintsWhatTheKernelDoes(t *testing.T) {
-	testcache.DependOnCheckout()
+	testcache.DependOn("go.mod", "go.sum", "engine", "internal", "tutorials")
 	root, err := projectRoot()
 	require.NoError(t, err)
 	l, err := readLesson(root, "04-segments")

@@ -4,14 +4,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-
-	"logbook/internal/checkout"
 )
 
 // runWithEnv runs the CLI with the given variables in place of any inherited LOGBOOK_* variables.
@@ -107,27 +104,4 @@ func TestProfileValidation(t *testing.T) {
 	require.NoError(t, os.WriteFile(file, []byte(utf16Text("LOGBOOK_BROKERS="+a.address+"\r\nLOGBOOK_TOKEN=\"Ab9$K7wQz2xLm0pR4tUv\"\r\n", true)), 0o600))
 	output, code := runWithEnv(t, nil, "topic", "list", "--profile", file)
 	assert.Zero(t, code, output)
-}
-
-// The CLI must accept every LOGBOOK_* variable that the repository's scripts use.
-func TestRepositoryVariablesAreKnown(t *testing.T) {
-	t.Parallel()
-	name := regexp.MustCompile(`\bLOGBOOK_[A-Z0-9_]*[A-Z0-9]\b`)
-	script := regexp.MustCompile(`(\.py|\.sh|\.ya?ml|_test\.go|Makefile|Dockerfile|/run)$`)
-	const root = "../../.."
-	files, err := checkout.Files(root)
-	require.NoError(t, err)
-
-	for _, path := range files {
-		dir := filepath.Dir(path)
-		if !script.MatchString(path) || dir == "engine/cmd/logbook" || dir == "notebooks" {
-			continue
-		}
-		data, err := os.ReadFile(filepath.Join(root, path))
-		require.NoError(t, err)
-
-		for _, v := range name.FindAllString(string(data), -1) {
-			assert.True(t, isKnownVariable(v) || isServiceLink(v, ""), "%s uses %s: add it to toolVariables", path, v)
-		}
-	}
 }

@@ -111,7 +111,7 @@ func (w *testCluster) outputContains(want string, args ...string) bool {
 // runPython runs a Python script that can import the Logbook client. The Python variable "brokers" holds the cluster's
 // addresses.
 func (w *testCluster) runPython(script string) string {
-	testcache.DependOnCheckout()
+	testcache.DependOn("engine/sdk/python/src")
 	w.t.Helper()
 	cmd := exec.Command("python3", "-c", fmt.Sprintf("brokers = %q.split(',')\n%s", w.brokers(), script))
 	cmd.Env = append(os.Environ(), "PYTHONPATH=../../sdk/python/src", "PYTHONDONTWRITEBYTECODE=1")

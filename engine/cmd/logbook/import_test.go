@@ -15,7 +15,7 @@ import (
 )
 
 func TestImportCommand(t *testing.T) {
-	testcache.DependOnCheckout()
+	testcache.DependOn("testdata/seeds")
 	t.Parallel()
 	python, err := exec.LookPath("python3")
 	if err != nil {

@@ -216,7 +216,7 @@ func TestCommandLine(t *testing.T) {
 // Runs the Python client's test suite against this binary.
 func TestPythonClient(t *testing.T) {
 	testmode.SkipUnlessExhaustive(t, "the suite takes a minute")
-	testcache.DependOnCheckout()
+	testcache.DependOn("engine/sdk/python")
 	t.Parallel()
 	python, err := exec.LookPath("python3")
 	if err != nil {

@@ -19,7 +19,6 @@ import (
 // elsewhere.
 func TestLessonsCommand(t *testing.T) {
 	testmode.SkipUnlessExhaustive(t, "it compiles the graders")
-	testcache.DependOnCheckout()
 	// Use a temporary copy of the tutorials, so that exercises solved in the developer's checkout do not affect the
 	// result.
 	project := t.TempDir()
@@ -46,7 +45,7 @@ func TestLessonsCommand(t *testing.T) {
 // The Python command logbook-lessons accepts its directory argument and flags in any order. It reports unused
 // arguments as errors.
 func TestLessonsLauncherArguments(t *testing.T) {
-	testcache.DependOnCheckout()
+	testcache.DependOn("tools/logbook_lessons")
 	python, err := exec.LookPath("python3")
 	if err != nil {
 		t.Skip("python3 is not installed")
@@ -66,7 +65,7 @@ print(folder.name, only, flags)`}, strings.Fields(typed)...)...).CombinedOutput(
 
 // An update by logbook-lessons removes a renamed lesson's old directory, but keeps the reader's copies and edited files.
 func TestLessonsLauncherUpdatesRenamedLessons(t *testing.T) {
-	testcache.DependOnCheckout()
+	testcache.DependOn("tools/logbook_lessons")
 	python, err := exec.LookPath("python3")
 	if err != nil {
 		t.Skip("python3 is not installed")
@@ -89,7 +88,7 @@ print(copy(top / "v2", top / "folder"), *sorted(p.name for p in (top / "folder")
 
 // A limit on the size of files stands for the full disk, in a first copy and in an update.
 func TestLessonsLauncherResumesAfterAFullDisk(t *testing.T) {
-	testcache.DependOnCheckout()
+	testcache.DependOn("tools/logbook_lessons")
 	python, err := exec.LookPath("python3")
 	if err != nil {
 		t.Skip("python3 is not installed")

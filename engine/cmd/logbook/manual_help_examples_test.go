@@ -16,6 +16,7 @@ import (
 
 	"logbook/engine/internal/broker/access"
 	"logbook/engine/internal/testkit/testmode"
+	"logbook/internal/testcache"
 )
 
 // helpScenarios groups the commands that have --help examples by the setup that the examples need. The empty name is
@@ -121,6 +122,7 @@ func (s *helpSession) awaitSuccess(script string) {
 
 // checkoutPath returns the shell-quoted absolute path of a file in this repository.
 func (s *helpSession) checkoutPath(name string) string {
+	testcache.DependOn(name)
 	path, err := filepath.Abs(filepath.Join("../../..", name))
 	require.NoError(s.t, err)
 	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"

@@ -87,7 +87,7 @@ func (s *exampleSession) hasTools(script string) bool {
 var literalAddress = regexp.MustCompile(`(?:^|[\s=,/@])((?:localhost|\w+[.-][\w.-]+):\d{3,5}|[a-z]+:[89]\d{3})\b`)
 
 func (s *exampleSession) command(ctx context.Context, script string) *exec.Cmd {
-	testcache.DependOnCheckout()
+	testcache.DependOn("engine/sdk/python/src", "testdata/seeds")
 	for _, match := range literalAddress.FindAllStringSubmatch(script, -1) {
 		require.Contains(s.t, s.ports, match[1], "the example uses an address that the test does not hold")
 	}
@@ -208,7 +208,7 @@ func (s *exampleSession) awaitOutput(p *exampleProcess, pattern string) string {
 // runGo builds and runs a Go program, which must print the expected text and exit cleanly. If the program handles
 // interrupts, runGo stops it with SIGINT.
 func (s *exampleSession) runGo(source, want string) {
-	testcache.DependOnCheckout()
+	testcache.DependOn("engine", "internal") // the program may import any package
 	s.writeFile("main.go", source)
 	out, err := exec.Command("go", "build", "-ldflags=-s", "-o", filepath.Join(s.dir, "program"), filepath.Join(s.dir, "main.go")).CombinedOutput()
 	require.NoError(s.t, err, "%s", out)

@@ -24,7 +24,7 @@ func TestMain(m *testing.M) {
 // newCourse returns the directory of a module that can import Logbook, and makes the test parallel.
 func newCourse(t *testing.T) string {
 	t.Parallel()
-	testcache.DependOnCheckout()
+	testcache.DependOnPackages("./engine/lab")
 	checkout, err := filepath.Abs("../../..")
 	require.NoError(t, err)
 

@@ -13,6 +13,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"logbook/internal/testcache"
 )
 
 const commitInGo = `import (
@@ -44,6 +46,7 @@ func freePort(t *testing.T) string {
 }
 
 func TestOnlyTheTestsOwnLogsTakeCommits(t *testing.T) {
+	testcache.DependOnCommand()
 	workspace := workspaceWithLab(t)
 	enterNewModule(t)
 	writeFile(t, "go.work", workspace)

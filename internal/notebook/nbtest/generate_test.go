@@ -9,6 +9,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"logbook/internal/testcache"
 )
 
 func TestVerdicts(t *testing.T) {
@@ -128,6 +130,7 @@ func newModuleWithLab(t *testing.T) string {
 
 // workspaceWithLab returns a go.work file that has this checkout.
 func workspaceWithLab(t *testing.T) string {
+	testcache.DependOnPackages("./engine/lab")
 	checkout, err := filepath.Abs("../../..")
 	require.NoError(t, err)
 	return "go 1.27.0\n\nuse .\nuse " + strconv.Quote(checkout) + "\n"

@@ -10,8 +10,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"logbook/internal/testcache"
 )
 
 func TestMain(m *testing.M) {
@@ -100,7 +98,6 @@ var verdictLine = regexp.MustCompile(`(?m)^--- (\w+): (\S+)`)
 
 // goTest runs go test in dir, and returns the verdict of each test.
 func goTest(dir string, args ...string) (verdicts map[string]string, output string) {
-	testcache.DependOnCheckout()
 	out, _ := exec.Command("go", append([]string{"-C", dir, "test", "-v"}, args...)...).CombinedOutput()
 	verdicts = map[string]string{}
 	for _, m := range verdictLine.FindAllStringSubmatch(string(out), -1) {

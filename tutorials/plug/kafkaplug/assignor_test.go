@@ -6,13 +6,11 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"logbook/engine/group"
-	"logbook/internal/testcache"
 )
 
 type owners = map[string][]group.Partition
 
 func TestImpossibleAssignmentsAreStopped(t *testing.T) {
-	testcache.DependOnCheckout()
 	for want, result := range map[string]owners{
 		"which is not a member":      {"d": {{Topic: "flights"}}},
 		"flights/4, which does not":  {"a": {{Topic: "flights", ID: 4}}},

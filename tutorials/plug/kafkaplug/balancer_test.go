@@ -8,11 +8,9 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"logbook/engine/group"
-	"logbook/internal/testcache"
 )
 
 func TestBrokenAnswersInARealGroup(t *testing.T) {
-	testcache.DependOnCheckout()
 	t.Setenv("LOGBOOK_LAB", t.TempDir())
 	calls := 0
 	for want, assign := range map[string]Assign{

@@ -111,7 +111,6 @@ func stopBrokers(scratch string) {
 // may create files that this one needs.
 func Run(t *testing.T, n int) {
 	t.Helper()
-	testcache.DependOnCheckout()
 	i := slices.IndexFunc(cells, func(c *Cell) bool { return c.Number == n })
 	if i < 0 {
 		t.Fatalf("no cell %d", n)
@@ -144,7 +143,7 @@ func (c *Cell) run(t *testing.T, compare bool) {
 	cmd := c.command(t.Context())
 	var stdout, stderr bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
-	err := cmd.Run()
+	_, err := testcache.Run(cmd)
 	got := strings.TrimRight(stdout.String(), "\n")
 	if _, missing := exec.LookPath("python3"); missing != nil && strings.Contains(stderr.String(), "lab: there is no python3") {
 		if compare {

@@ -27,7 +27,7 @@ var module = nbtest.ModulePath() + "/"
 
 // loadGoAPI loads the packages that match the patterns from the build cache.
 func loadGoAPI(t *testing.T, patterns ...string) goAPI {
-	testcache.DependOnCheckout()
+	testcache.DependOn("go.mod", "go.sum", "engine", "internal", "testdata/streams", "tutorials")
 	config := &packages.Config{Mode: packages.NeedName | packages.NeedTypes, Dir: root}
 	loaded, err := packages.Load(config, patterns...)
 	require.NoError(t, err)

@@ -247,7 +247,7 @@ func (d document) walk(path string, s schema, seen []string) (out []string) {
 
 // The Python client keeps its documented names and parameters.
 func TestDocumentedPythonNames(t *testing.T) {
-	testcache.DependOnCheckout()
+	testcache.DependOn("engine/sdk/python/src")
 	python, err := exec.LookPath("python3")
 	if err != nil {
 		t.Skip("python3 is not installed")

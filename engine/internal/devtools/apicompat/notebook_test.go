@@ -21,7 +21,7 @@ import (
 func TestOldNotebookBecomesTest(t *testing.T) {
 	testmode.SkipUnlessExhaustive(t, "builds and runs every cell of a notebook")
 
-	testcache.DependOnCheckout()
+	testcache.DependOn("go.mod", "go.sum", "engine", "internal")
 	root, err := filepath.Abs("../../../..")
 	require.NoError(t, err)
 	module := nbtest.ModulePath()

@@ -18,7 +18,7 @@ import (
 // Run a small version of every benchmark workload, against Logbook and against the minimal broker used as a baseline.
 func TestWorkloads(t *testing.T) {
 	testmode.SkipUnlessExhaustive(t, "it writes hundreds of megabytes")
-	testcache.DependOnCheckout()
+	testcache.DependOnCommand()
 	t.Setenv("LOGBOOK_HEALTH_EVERY", "2s") // so that a busy test machine does not get a broker fenced
 	program := filepath.Join(t.TempDir(), "logbook")
 	out, err := exec.Command("go", "build", "-o", program, "../../../cmd/logbook").CombinedOutput()

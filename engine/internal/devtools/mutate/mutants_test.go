@@ -42,7 +42,7 @@ func TestEveryMutantStillFitsTheCode(t *testing.T) {
 // variable that has since been renamed.
 func TestEveryMutantTypeChecks(t *testing.T) {
 	testmode.SkipUnlessExhaustive(t, "it type-checks a package for each mutant")
-	testcache.DependOnCheckout()
+	testcache.DependOn("go.mod", "go.sum", "engine", "internal")
 	if runtime.GOOS != "linux" {
 		t.Skip("some mutants change Linux-only files")
 	}

@@ -16,13 +16,11 @@ import (
 
 	"logbook/engine/internal/teaching/animation"
 	"logbook/engine/sim"
-	"logbook/internal/testcache"
 )
 
 // TestBrowser checks the playground page in Chromium. The WebAssembly build must replay runs exactly as this process
 // recorded them, and every Go test that the page generates must compile and pass.
 func TestBrowser(t *testing.T) {
-	testcache.DependOnCheckout()
 	page := os.Getenv("LOGBOOK_PLAYGROUND")
 	if page == "" {
 		t.Skip("needs Node.js and Chromium; run make test-playground")

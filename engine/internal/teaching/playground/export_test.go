@@ -18,7 +18,7 @@ import (
 // runExported runs test files from a directory outside the module, where they cannot import its internal packages.
 func runExported(t *testing.T, sources ...string) {
 	t.Helper()
-	testcache.DependOnCheckout()
+	testcache.DependOn("go.mod", "go.sum", "engine", "internal")
 	dir, args, tests := t.TempDir(), []string{"test", "-v", "-count=1"}, 0
 	for i, source := range sources {
 		file := filepath.Join(dir, fmt.Sprintf("run%d_test.go", i))

@@ -15,13 +15,10 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"logbook/internal/testcache"
 )
 
 // TestFirefox takes the tour, and opens a link that native code has made.
 func TestFirefox(t *testing.T) {
-	testcache.DependOnCheckout()
 	page, program := os.Getenv("LOGBOOK_PLAYGROUND"), os.Getenv("FIREFOX")
 	if page == "" || program == "" {
 		t.Skip("needs Firefox; run make test-firefox")

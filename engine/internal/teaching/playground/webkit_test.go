@@ -14,8 +14,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"logbook/internal/testcache"
 )
 
 // takeTour runs in the page. It presses the main button until there is a verdict or a notice.
@@ -44,7 +42,6 @@ type shownPage struct {
 // TestWebKit takes the tour in Safari's engine. It opens the page as a file, because WebKit lets
 // the worker of a file do less than that of a served page.
 func TestWebKit(t *testing.T) {
-	testcache.DependOnCheckout()
 	page := os.Getenv("LOGBOOK_PLAYGROUND")
 	if page == "" {
 		t.Skip("needs WebKitGTK; run make test-webkit")

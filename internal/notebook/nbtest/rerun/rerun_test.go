@@ -18,7 +18,6 @@ import (
 	"logbook/internal/notebook/ipynb"
 	"logbook/internal/notebook/nbtest"
 	"logbook/internal/notebook/nbtest/expect"
-	"logbook/internal/testcache"
 )
 
 // These tests replace the kernel. notebooks/kernel/rerun_test.py runs make rerun with the real one.
@@ -270,7 +269,6 @@ func TestEditDuringTheRunIsKept(t *testing.T) {
 }
 
 func TestNotebookAndTestChangeTogether(t *testing.T) {
-	testcache.DependOnCheckout()
 	t.Chdir(t.TempDir())
 	t.Setenv("GOWORK", "off")
 	require.NoError(t, os.WriteFile("go.mod", []byte("module app\n\ngo 1.27\n"), 0o600))

@@ -35,6 +35,14 @@ var testsCell = &cell{
 }
 
 func TestMain(m *testing.M) {
+	if os.Getenv(cellEnv) == "" { // the notebook gets an empty folder, or the run would copy the checkout
+		dir, err := os.MkdirTemp("", "runner-")
+		testDir := filepath.Join(dir, "runner-test")
+		if err != nil || os.Mkdir(testDir, 0o700) != nil || os.Chdir(testDir) != nil {
+			panic("cannot enter a new directory in " + os.TempDir())
+		}
+		defer os.RemoveAll(dir)
+	}
 	runMain(m, notebook{name: "runner.ipynb", cells: []*cell{commandsCell, testsCell}})
 }
 

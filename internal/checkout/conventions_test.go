@@ -1,4 +1,4 @@
-package engine_test
+package checkout_test
 
 import (
 	"go/ast"
@@ -17,7 +17,7 @@ import (
 
 // The statement before the condition of an if or switch declares variables, or assigns one that the condition tests.
 func TestConditionsHideNoSideEffects(t *testing.T) {
-	names, err := checkout.Files("..")
+	names, err := checkout.Files("../..")
 	require.NoError(t, err)
 
 	fset := token.NewFileSet()
@@ -25,7 +25,7 @@ func TestConditionsHideNoSideEffects(t *testing.T) {
 		if filepath.Ext(name) != ".go" || filepath.Dir(name) == "notebooks" {
 			continue
 		}
-		file, err := parser.ParseFile(fset, filepath.Join("..", name), nil, parser.SkipObjectResolution)
+		file, err := parser.ParseFile(fset, filepath.Join("../..", name), nil, parser.SkipObjectResolution)
 		require.NoError(t, err)
 
 		for node := range ast.Preorder(file) {
