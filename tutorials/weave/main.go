@@ -158,8 +158,7 @@ func (o *options) processLesson(name string) error {
 		return o.paste(l)
 	}
 	if o.test {
-		_, err := o.runCells(l, &ipynb.Notebook{})
-		return err
+		return o.testLesson(l)
 	}
 	old, err := o.readNotebook(name)
 	if err != nil {
