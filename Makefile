@@ -52,7 +52,7 @@ CHAOS ?= 10m
 .DEFAULT_GOAL := help
 .PHONY: help notebook rerun phase start learn cells step exercise broker lessons reset test test-all test-race test-exhaustive test-portable test-stalls test-kernel test-jupyterlab test-newest playground test-playground test-webkit test-firefox lint-js js-tools
 .PHONY: kernel need-go check vet-darwin cross packages book kafka lint pins pin-go need-gcc tools install-kernel linter weave unweave
-.PHONY: bench compare crash mutants simulate swarm chaos upgrade judges fuzz module clean
+.PHONY: bench compare crash mutants simulate swarm chaos upgrade judges fuzz module clean clean-tests
 
 # The groups of make help. Every other target is for contributors.
 FOR_LEARNERS = notebook learn cells step lessons start reset broker exercise rerun test phase playground install-kernel clean help
@@ -131,10 +131,22 @@ reset: ## restore lesson N and back up your version, for example: make reset N=0
 
 # The first command compiles every package. Otherwise the tests that run the go command would compile the same packages
 # as go test, at the same time. go vet, which would analyze every dependency too, runs in make lint and vet-darwin.
-test: kernel ## run the Go tests, then the notebooks of the core course in the kernel
+test: kernel ## run the Go tests, then the notebooks of the core course in the kernel, as far as an edit can affect them
 	$(GO) list $(TOOLEXEC) -export $(ALL) > /dev/null
 	$(TEST_GC) $(GO) test $(TOOLEXEC) -vet=off -timeout $(TIMEOUT) -p $(PACKAGES) $(ALL)
 	$(GO) run ./tutorials/weave -test $(COURSE)
+	@$(MAKE) --silent .build/passed/kernel
+
+# Like the Go tests and the notebooks, the kernel's quick tests run only if their inputs have changed. The stamp has the
+# time at which they began.
+.build/passed/kernel: .build/bin/logbook-kernel .build/venv/.stamp $(wildcard notebooks/kernel/bin/*) $(filter-out %/__pycache__,$(wildcard notebooks/kernel/*))
+	mkdir -p $(@D) && touch $@.new
+	cd notebooks/kernel && "$(BUILD)/venv/bin/python" -m unittest gonb_test.QuickTest
+	mv $@.new $@
+
+clean-tests: need-go ## forget which tests have passed, so that all of them run again
+	$(GO) clean -testcache
+	rm -rf -- "$(BUILD)/passed"
 
 test-all: lint test-race test-exhaustive test-kernel ## lint, the race detector, exhaustive and packaging tests, all notebooks
 

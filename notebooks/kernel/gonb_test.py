@@ -53,17 +53,8 @@ def errors_of(cell):
     return [output.evalue for output in cell.outputs if output.output_type == "error"]
 
 
-class ChangesTest(KernelCase):
-    def test_cells_run_as_go_does(self):
-        self.start()
-        saved = []
-        for *cells, want in GROUPS:
-            for code in ["%reset", *cells]:
-                cell, _ = self.run_cell(code, str(len(saved)))
-                self.assertEqual(errors_of(cell), [], code)
-                saved.append(cell)
-            self.assertEqual(text_of(cell), want, code)
-        self.assert_generated_test_passes(nbformat.v4.new_notebook(cells=saved), dict(os.environ))
+class QuickTest(KernelCase):
+    """The cases that make test runs too. Their cells import only the standard library."""
 
     def test_tests_run_in_their_order(self):
         self.start()
@@ -76,6 +67,39 @@ class ChangesTest(KernelCase):
         self.run_cell('func init() { fmt.Print("b") }', "second")
         cell, _ = self.run_cell('func init() { fmt.Print("c") }', "first")
         self.assertEqual(text_of(cell), "cb")
+
+    def test_stack_trace_names_the_cell(self):
+        self.start()
+        self.execute("var z = []int{\n\t1,\n}")
+        self.assertIn("Cell [2] Line 2 ", self.execute("var b = 1\nvar a = z[b]", "error"))
+
+    def test_memory_commands(self):
+        self.start()
+
+        def listed():
+            return re.findall("<pre>(.*)</pre>", self.execute("%ls", displays=True))
+
+        self.execute('import "math/rand/v2"\nconst c = 1\ntype T int\nvar v T\nfunc (T) M() {}')
+        self.assertEqual(listed(), ["rand", "c", "T", "v", "T~M"])
+        self.assertEqual(self.execute("%rm rand T~M"), ". removed import rand\n. removed func T~M\n")
+        self.assertIn('"rand" not found', self.execute("%rm rand"))
+        self.execute("%reset go.mod")
+        self.assertEqual(listed(), ["c", "T", "v"])
+        self.execute("%reset")
+        self.assertEqual(listed(), [])
+
+
+class ChangesTest(KernelCase):
+    def test_cells_run_as_go_does(self):
+        self.start()
+        saved = []
+        for *cells, want in GROUPS:
+            for code in ["%reset", *cells]:
+                cell, _ = self.run_cell(code, str(len(saved)))
+                self.assertEqual(errors_of(cell), [], code)
+                saved.append(cell)
+            self.assertEqual(text_of(cell), want, code)
+        self.assert_generated_test_passes(nbformat.v4.new_notebook(cells=saved), dict(os.environ))
 
     def test_cell_that_is_no_longer_go_declares_nothing(self):
         self.start()
@@ -118,26 +142,6 @@ class ChangesTest(KernelCase):
         self.start()
         self.execute("%test\n%cd absent", "error")
         self.assertEqual(self.execute(HELLO), "3\n")
-
-    def test_stack_trace_names_the_cell(self):
-        self.start()
-        self.execute("var z = []int{\n\t1,\n}")
-        self.assertIn("Cell [2] Line 2 ", self.execute("var b = 1\nvar a = z[b]", "error"))
-
-    def test_memory_commands(self):
-        self.start()
-
-        def listed():
-            return re.findall("<pre>(.*)</pre>", self.execute("%ls", displays=True))
-
-        self.execute('import "math/rand/v2"\nconst c = 1\ntype T int\nvar v T\nfunc (T) M() {}')
-        self.assertEqual(listed(), ["rand", "c", "T", "v", "T~M"])
-        self.assertEqual(self.execute("%rm rand T~M"), ". removed import rand\n. removed func T~M\n")
-        self.assertIn('"rand" not found', self.execute("%rm rand"))
-        self.execute("%reset go.mod")
-        self.assertEqual(listed(), ["c", "T", "v"])
-        self.execute("%reset")
-        self.assertEqual(listed(), [])
 
     def test_interrupt_ends_a_command_and_its_cell(self):
         self.start()
