@@ -45,7 +45,7 @@ func TestDependencies(t *testing.T) {
 	testcache.DependOnPackages("./tutorials/grade")
 	out, err := exec.Command("go", "list", "-deps").Output()
 	require.NoError(t, err)
-	for _, heavy := range []string{"/engine/sim\n", "go.etcd.io/raft", "github.com/stretchr/testify", "net/http\n"} {
+	for _, heavy := range []string{"/engine/sim\n", "go.etcd.io/raft", "github.com/stretchr/testify", "crypto/tls\n"} {
 		require.NotContains(t, string(out), heavy)
 	}
 }

@@ -1,4 +1,5 @@
-// Package tlsfiles loads certificates and keys and builds client TLS configurations.
+// Package tlsfiles loads certificates and keys, builds client TLS configurations, and reads the
+// subject of a client's certificate.
 package tlsfiles
 
 import (

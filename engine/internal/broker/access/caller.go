@@ -1,7 +1,6 @@
 package access
 
 import (
-	"crypto/tls"
 	"encoding/asn1"
 	"fmt"
 	"net"
@@ -29,17 +28,14 @@ func (c Caller) names() []string {
 	return []string{c.User}
 }
 
-// CallerOf identifies a connection's client by its address and, if it presented one, its verified certificate.
-func CallerOf(nc net.Conn) Caller {
-	host, _, _ := net.SplitHostPort(nc.RemoteAddr().String())
-	c := Caller{User: Anonymous, Host: host}
-	if t, ok := nc.(*tls.Conn); ok {
-		if chains := t.ConnectionState().VerifiedChains; len(chains) > 0 {
-			c.User = chains[0][0].Subject.String()
-			c.Subject, c.KafkaSubject = c.User, formatSubject(chains[0][0].RawSubject)
-		}
+// NewCaller identifies a client by its address and by the subject of its verified certificate, as
+// text and in DER. The latter is nil if the client presented none.
+func NewCaller(address net.Addr, subject string, der []byte) Caller {
+	host, _, _ := net.SplitHostPort(address.String())
+	if der == nil {
+		return Caller{User: Anonymous, Host: host}
 	}
-	return c
+	return Caller{User: subject, Host: host, Subject: subject, KafkaSubject: formatSubject(der)}
 }
 
 // subjectKeywords maps the OIDs of certificate subject attributes to their RFC 2253 keywords, such as CN. An attribute
