@@ -91,8 +91,10 @@ start: ## create mine/, with your copies of the notebooks and exercises, and the
 	@$(BUILD_LESSONS)
 	@$(LESSONS) start
 
-learn: ## do the exercises in your editor, graded on each save; N=04 chooses one
-	@test -x $(LESSONS) || echo "building the lessons command (up to a minute, the first time)"
+# The first run downloads the graders' modules while it compiles. If that fails, grading tries again and says why.
+learn: need-go ## do the exercises in your editor, graded on each save; N=04 chooses one
+	@test -x $(LESSONS) || { echo "building the lessons command (up to a minute, the first time)"; \
+		$(GO) list -deps ./tutorials/grade > /dev/null 2>&1 & }
 	@$(BUILD_LESSONS)
 	@$(LESSONS) learn $(N)
 

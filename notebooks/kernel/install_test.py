@@ -70,7 +70,7 @@ class RegisterTest(unittest.TestCase):
         self.spec = self.dir / "my data" / "kernels" / "logbook"
         # A checkout whose kernel prints its arguments and the go command that it would use.
         self.root = self.dir / "a $checkout's copy"
-        for file in (self.root / "notebooks/kernel/kernel", self.root / ".build/bin/gonb", self.dir / "go bin/go"):
+        for file in (self.root / "notebooks/kernel/kernel", self.root / ".build/bin/goimports", self.dir / "go bin/go"):
             file.parent.mkdir(parents=True)
             file.write_text('#!/bin/sh\necho "$0" "$@"\necho "$PATH"\n')
             file.chmod(0o755)

@@ -1,6 +1,7 @@
 """Installs what is missing, and starts the command in internal/notebook/nbtest/rerun for make's DIR."""
 
 import os
+import subprocess
 import sys
 
 from folder import named_path
@@ -14,6 +15,9 @@ def main() -> None:
     install_first()
     os.chdir(ROOT)
     command = BUILD / "bin" / "rerun"
+    build = ("go", "build", "-buildvcs=false", "-ldflags=-s", "-o", command, "./internal/notebook/nbtest/rerun")
+    if subprocess.run(build, env={**environment(), "GOWORK": "off"}).returncode != 0:
+        sys.exit(f"could not build {command}; see the error above")
     os.execve(command, (command, path), environment())
 
 
