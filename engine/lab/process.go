@@ -125,8 +125,9 @@ var buildCommand = sync.OnceValue(func() string {
 	if out, err := build.CombinedOutput(); err != nil {
 		panic(fmt.Sprintf("lab: building the logbook command: %v\n%s", err, out))
 	}
-	// os.Rename would stat the binary. Other tests touch it, so go test could never reuse this one's result.
-	must(syscall.Rename(private, binary))
+	// Every build touches the binary, which would outdate the cached result of each test that has run it.
+	must(os.Chtimes(private, time.Time{}, time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)))
+	must(os.Rename(private, binary))
 	return binary
 })
 

@@ -34,12 +34,7 @@ var checkout = map[string]string{
 	"engine/unused/unused.go":    "package unused\n",
 }
 
-var inputs = []testcache.Input{
-	{Name: "script.py"}, {Name: "absent.py"}, {Name: "data"}, {Name: "cell/rows"},
-	{Name: "./engine/cmd/logbook", IsPackage: true},
-}
-
-// guardTest declares those inputs. A subprocess declares one of them, as a lesson's cell does.
+// guardTest declares inputs of each kind. A subprocess declares one of them, as a lesson's cell does.
 const guardTest = `package testcache
 
 import (
@@ -65,33 +60,6 @@ func TestGuard(t *testing.T) {
 	}
 }
 `
-
-// edits each append to a file or create it.
-var edits = []struct {
-	file    string
-	isInput bool
-}{
-	{"script.py", true},
-	{"absent.py", true},
-	{"data/deep/rows", true},
-	{"data/deep/new", true},
-	{"cell/rows", true},
-	{"go.mod", true},
-	{"docs/pages.go", true},
-	{"engine/cmd/logbook/main.go", true},
-	{"engine/web/web.go", true},
-	{"engine/web/web_plan9.go", true},
-	{"engine/web/new.go", true},
-	{"engine/web/page/app.js", true},
-	{"engine/web/page/new.js", true},
-
-	{"other.py", false},
-	{"data/__pycache__/a.pyc", false},
-	{"docs/page.md", false},
-	{"engine/web/web_test.go", false},
-	{"engine/web/README.md", false},
-	{"engine/unused/unused.go", false},
-}
 
 func appendTo(t *testing.T, name, text string) {
 	require.NoError(t, os.MkdirAll(filepath.Dir(name), 0o700))
@@ -143,9 +111,15 @@ func TestEditRerunsOnlyATestThatDeclaredIt(t *testing.T) {
 
 	require.True(t, isRerun())
 	require.False(t, isRerun())
-	for _, e := range edits {
-		edit(t, root, e.file)
-		assert.Equal(t, e.isInput, isRerun(), e.file)
+
+	// Each rerun links the test, so this has one case of each kind of input. The test of Stamp has all.
+	for _, file := range []string{"other.py", "docs/page.md", "engine/web/web_test.go"} {
+		edit(t, root, file)
+	}
+	assert.False(t, isRerun())
+	for _, file := range []string{"script.py", "data/deep/new", "engine/web/web.go", "cell/rows"} {
+		edit(t, root, file)
+		assert.True(t, isRerun(), file)
 	}
 }
 
