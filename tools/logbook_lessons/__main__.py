@@ -12,7 +12,7 @@ HELP = """\
 usage: logbook-lessons [--copy] [FOLDER] [flags of JupyterLab]
 
 Copies the lessons of Logbook to FOLDER (logbook-lessons, if none is named) and opens them in JupyterLab. What the lessons
-need is installed into FOLDER/.build the first time: it takes about a minute and a half and downloads 150 MB.
+need is installed into FOLDER/.build the first time: it takes about a minute and downloads 150 MB.
 Go is installed there too if this machine has none.
 
 If FOLDER already has the lessons, they are updated to this version. Files that you edited are kept, and
