@@ -328,12 +328,14 @@ func TestAllDisksFull(t *testing.T) {
 			require.NoError(t, conns[id-1].Err())
 		}
 
-		// The last disk is freed just after the others have elected a controller.
+		// The last disk is freed just after the others have elected a controller. Its broker has
+		// two seconds from the election, and needs up to one for the next retry of its write.
+		const elected = "active controller elected"
+		elections := func() int { return d.logs[1].Count(elected) + d.logs[2].Count(elected) }
+		before := elections()
 		d.disks[1].heal()
 		d.disks[2].heal()
-		d.eventually("a controller is active", func() bool {
-			return d.Server(1).Service().ControllerProblem() == ""
-		})
+		d.eventually("a controller is elected", func() bool { return elections() > before })
 		time.Sleep(500 * time.Millisecond)
 		d.disks[3].heal()
 
