@@ -93,6 +93,8 @@ type Log struct {
 	producers    producerState
 
 	compactMu       sync.Mutex
+	compactionDelay compactionDelay
+	eagerCompaction atomic.Bool                     // see SetEagerCompaction
 	compactionState atomic.Pointer[compactionState] // immutable; replaced under writeMu
 }
 

@@ -140,6 +140,14 @@ func (n *Node) SetMergeSpan(p Partition, span time.Duration) {
 	}
 }
 
+// SetEagerCompaction keeps a replica's compaction from waiting for more records; see
+// commitlog.Log.SetEagerCompaction.
+func (n *Node) SetEagerCompaction(p Partition, eager bool) {
+	if d, err := n.lookupOpen(p); err == nil {
+		d.log.SetEagerCompaction(eager)
+	}
+}
+
 func (n *Node) trimLog(p Partition, deleteFn func(l *commitlog.Log, hw int64) error) (start int64, err error) {
 	d, state, err := n.snapshot(p, false)
 	if err != nil {

@@ -336,6 +336,23 @@ func TestReplayOfOldRecords(t *testing.T) {
 	}
 }
 
+func TestMaxCompactionLagRemovesAFewReplacedValues(t *testing.T) {
+	for setting, want := range map[string]int{"segment.ms": 12, "max.compaction.lag.ms": 11} {
+		t.Run(setting, func(t *testing.T) {
+			b := startWithFlights(t, topic.Settings{"cleanup.policy": "compact", setting: "1"})
+			b.writeAged("small", 0)
+			for i := range 10 {
+				b.writeAged(strings.Repeat(fmt.Sprint(i), 60_000), 0)
+			}
+			b.advance(2 * time.Second)
+
+			b.writeAged("small", 0)
+			b.advance(2 * time.Second)
+			assert.Len(t, b.read(flights), want)
+		})
+	}
+}
+
 func TestCompactionMergesWithoutPostponingRetention(t *testing.T) {
 	for policy, want := range map[string]struct {
 		segments int
