@@ -69,6 +69,10 @@ type Message struct {
 	LogStartOffset int64  `json:"start,omitempty"`          // in a response, the leader's
 	LogEndOffset   int64  `json:"end,omitempty"`            // in a response, the leader's
 
+	// Release, if not nil, recycles the memory of Frames. It is optional, and only the last user of
+	// the message may call it, once.
+	Release func() `json:"-"`
+
 	Digests []commitlog.FrameDigest `json:"sums,omitempty"`
 	Reason  Reason                  `json:"reason,omitempty"` // why the leader rejected the request, if it did
 	Detail  string                  `json:"detail,omitempty"` // human-readable explanation of a rejection
@@ -100,8 +104,9 @@ type (
 	// Copy asks the caller to append batches fetched from the leader to the local log, and then to call Replica.Logged
 	// with the result.
 	Copy struct {
-		Frames []byte
-		Epoch  int32
+		Frames  []byte
+		Epoch   int32
+		Release func() // if not nil, the caller may call it after the append; see Message.Release
 	}
 	// Truncate asks the caller to remove the records at and above an offset, and then to call Replica.Logged with the
 	// result.

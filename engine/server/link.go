@@ -37,8 +37,8 @@ type link struct {
 const (
 	maxQueued      = 16_384
 	maxQueuedBytes = 32 << 20
-	// frameBytes is the target size for batching messages into one frame.
-	frameBytes = 1 << 20
+	// writeBytes is the target size for batching messages into one write.
+	writeBytes = 1 << 20
 )
 
 func newLink(b *Server, peer replica.BrokerID, address string) *link {
@@ -84,12 +84,12 @@ func (l *link) send(m service.PeerMessage) error {
 	return nil
 }
 
-// dequeueBatch removes and returns the messages for the next frame.
+// dequeueBatch removes and returns the messages for the next write.
 func (l *link) dequeueBatch() []service.PeerMessage {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	n, size := 0, 0
-	for n < len(l.queue) && (n == 0 || size+sizeOf(l.queue[n]) <= frameBytes) {
+	for n < len(l.queue) && (n == 0 || size+sizeOf(l.queue[n]) <= writeBytes) {
 		size += sizeOf(l.queue[n])
 		n++
 	}
@@ -172,7 +172,7 @@ func (l *link) connect() (*wire.Conn, error) {
 
 // sendLoop sends queued messages until the connection fails.
 func (l *link) sendLoop(c *wire.Conn) error {
-	var frame []byte
+	var encoder peer.Encoder
 	for {
 		messages := l.dequeueBatch()
 		if len(messages) == 0 {
@@ -185,17 +185,21 @@ func (l *link) sendLoop(c *wire.Conn) error {
 				return context.Cause(l.b.ctx)
 			}
 		}
-		var err error
-		if frame, err = peer.Append(frame[:0], messages...); err != nil {
+		pieces, err := encoder.Encode(messages)
+		if err != nil {
 			l.b.cfg.Logger.Error("cannot encode peer message", "peer", l.peer, "error", err)
 			continue
 		}
-		if err := c.WriteRaw(time.Now().Add(l.b.cfg.TransferTimeout), frame); err != nil {
+		if err := c.WriteRaw(time.Now().Add(l.b.cfg.TransferTimeout), pieces...); err != nil {
 			return err
 		}
-		if cap(frame) > 4*frameBytes {
-			frame = nil
+
+		for _, m := range messages {
+			if r, ok := m.(service.ReplicaMessage); ok && r.Message.Release != nil {
+				r.Message.Release()
+			}
 		}
+		clear(messages) // the queue's array must not keep the batches alive
 	}
 }
 

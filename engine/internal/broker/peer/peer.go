@@ -22,6 +22,7 @@ import (
 	"logbook/engine/commitlog"
 	"logbook/engine/controller"
 	"logbook/engine/internal/broker/coordinator"
+	"logbook/engine/internal/storage/buffer"
 	"logbook/engine/replica"
 	"logbook/engine/service"
 )
@@ -107,9 +108,7 @@ func Append(dst []byte, messages ...service.PeerMessage) ([]byte, error) {
 func appendMessage(dst []byte, m service.PeerMessage) ([]byte, error) {
 	switch m := m.(type) {
 	case service.ReplicaMessage:
-		header := appendReplicaHeader(make([]byte, 0, 256), m)
-		dst = binary.AppendUvarint(append(dst, kindReplica), uint64(len(header)+len(m.Message.Frames)))
-		return append(append(dst, header...), m.Message.Frames...), nil
+		return append(appendUpToBatches(dst, m), m.Message.Frames...), nil
 	case service.ControllerMessage:
 		if r, ok := m.Message.(controller.RaftMessage); ok {
 			return appendBody(dst, kindRaft, append(binary.BigEndian.AppendUint64(r.Cluster[:], r.BrokerEpoch), r.Data...)), nil
@@ -127,6 +126,13 @@ func appendMessage(dst []byte, m service.PeerMessage) ([]byte, error) {
 	return dst, fmt.Errorf("peer: cannot encode message type %T", m)
 }
 
+// appendUpToBatches encodes a replication message, except for the record batches that end it.
+func appendUpToBatches(dst []byte, m service.ReplicaMessage) []byte {
+	header := appendReplicaHeader(make([]byte, 0, 256), m)
+	dst = binary.AppendUvarint(append(dst, kindReplica), uint64(len(header)+len(m.Message.Frames)))
+	return append(dst, header...)
+}
+
 func appendBody(dst []byte, kind byte, body []byte) []byte {
 	dst = append(dst, kind)
 	dst = binary.AppendUvarint(dst, uint64(len(body)))
@@ -141,8 +147,9 @@ func appendJSON(dst []byte, kind byte, m any) ([]byte, error) {
 	return appendBody(dst, kind, body), nil
 }
 
-// Read reads and decodes one frame, and rejects a frame above the size limit. It allocates memory only as data
-// arrives.
+// Read reads and decodes one frame, and rejects a frame above the size limit. Beyond the first
+// 2 MiB, it allocates memory only as data arrives. A message with batches that has the frame to
+// itself gets a Release function.
 func Read(r io.Reader, limit int) ([]service.PeerMessage, error) {
 	var head [4]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
@@ -156,27 +163,33 @@ func Read(r io.Reader, limit int) ([]service.PeerMessage, error) {
 	if err != nil {
 		return nil, err
 	}
-	return Decode(body)
+
+	messages, err := Decode(body)
+	if len(messages) == 1 && n >= largeBatches {
+		if m, ok := messages[0].(service.ReplicaMessage); ok {
+			m.Message.Release = func() { bodies.Give(body) }
+			messages[0] = m
+		}
+	}
+	return messages, err
 }
+
+// bodies pools the payloads of large frames.
+var bodies = buffer.Pool{Least: largeBatches, Most: 2 << 20}
 
 // readBody reads n bytes, growing the buffer gradually so that a bogus length cannot force a large allocation.
 func readBody(r io.Reader, n int) ([]byte, error) {
-	const step = 1 << 20
-	body := make([]byte, 0, min(n, step))
+	body := bodies.Take(min(n, bodies.Most))
 	for len(body) < n {
-		if len(body) == cap(body) {
-			grown := make([]byte, len(body), min(n, 2*cap(body)))
-			copy(grown, body)
-			body = grown
-		}
-		to := body[len(body):cap(body)]
+		body = slices.Grow(body, min(n-len(body), len(body)))
+		to := body[len(body):min(n, cap(body))]
 		if _, err := io.ReadFull(r, to); err != nil {
 			if errors.Is(err, io.EOF) {
 				err = io.ErrUnexpectedEOF
 			}
 			return nil, err
 		}
-		body = body[:cap(body)]
+		body = body[:len(body)+len(to)]
 	}
 	return body, nil
 }
