@@ -26,7 +26,8 @@ func clientTargets(broker target) []target {
 }
 
 // joinAndRead measures the rate at which a new group's only member reads one partition while 11
-// others are idle, from connecting to the last record.
+// others are idle, from connecting to the last record. One group follows another until the turn
+// is over.
 func joinAndRead(opt stream.MemberOptions) measurement {
 	return func(ctx context.Context, t trial) error {
 		return t.withTopic(ctx, 12, 1, func(_ *kadm.Client, topic string) error {
@@ -41,8 +42,17 @@ func joinAndRead(opt stream.MemberOptions) measurement {
 				if t.name == memberClient {
 					read = t.readWithMember
 				}
-				took, err := read(ctx, opt)
-				return []float64{float64(t.records) * valueBytes / 1e6 / took.Seconds()}, err
+
+				var records int
+				var total time.Duration
+				for total < t.duration {
+					took, err := read(ctx, opt)
+					if err != nil {
+						return nil, err
+					}
+					records, total = records+t.records, total+took
+				}
+				return []float64{float64(records) * valueBytes / 1e6 / total.Seconds()}, nil
 			})
 		})
 	}

@@ -34,7 +34,7 @@ func TestMedianIntervalCoversTheTrueMedian(t *testing.T) {
 		const experiments = 5000
 		covered := 0.0
 		for range experiments {
-			samples := make([]float64, defaultRounds)
+			samples := make([]float64, 9)
 			for i := range samples {
 				samples[i] = withMedianOne[name]()
 			}

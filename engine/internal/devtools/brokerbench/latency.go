@@ -34,14 +34,14 @@ func roundTrip(ctx context.Context, t trial) error {
 func undisturbedLatency(replicas int) measurement {
 	return func(ctx context.Context, t trial) error {
 		return t.withProber(ctx, replicas, func(c *kgo.Client) ([]float64, error) {
-			latency, err := probe(ctx, c, func(elapsed time.Duration) bool { return elapsed >= t.window() })
+			latency, err := probe(ctx, c, func(elapsed time.Duration) bool { return elapsed >= t.duration })
 			return []float64{latency}, err
 		})
 	}
 }
 
-// window returns the length of a turn that measures a p99. By default it has 1,000 requests.
-func (l load) window() time.Duration { return l.duration * 10 / 3 }
+// window returns the time between the deletions of two segments by retention.
+func (l load) window() time.Duration { return l.duration / 2 }
 
 // withProber repeats measure with a producer for a new partition.
 func (t trial) withProber(

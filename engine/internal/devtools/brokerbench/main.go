@@ -48,9 +48,12 @@ func run() error {
 	flag.TextVar(&only, "only", regexp.MustCompile(""), "run only the workloads with a row that matches this regular expression")
 	section := flag.String("section", "one", "the table to measure: one or three (brokers), client (stream.Member on Apache Kafka), "+
 		"or remote (a consumer in a second network namespace; run brokerbench under unshare(1))")
-	flag.IntVar(&b.rounds, "rounds", defaultRounds, "number of rounds; slow workloads get three quarters of them, and an interval needs six")
-	flag.DurationVar(&b.load.duration, "duration", 300*time.Millisecond, "length of a turn that measures throughput")
-	flag.DurationVar(&b.warmup, "warmup", 3*time.Second, "minimum warm-up of Apache Kafka for each workload; the first gets five times that, or nine in a cluster")
+	flag.IntVar(&b.rounds, "rounds", 9, "number of rounds; an interval needs six, with those of earlier starts")
+	flag.DurationVar(&b.load.duration, "duration", 2*time.Second, "length of a turn")
+	flag.DurationVar(&b.warmup, "warmup", 3*time.Second, "minimum warm-up of Apache Kafka for each workload; "+
+		"the first gets eight times that, or twenty in a cluster")
+	samplesFile := flag.String("samples", "", "JSON file with the samples of earlier starts of the brokers, "+
+		"to which this run adds its own")
 	flag.IntVar(&b.load.records, "records", 250_000, "number of records in a consumed topic; the other data sizes scale with it")
 	dir := flag.String("dir", "", "parent of the data directories; should not be on tmpfs")
 	flag.Parse()
@@ -81,6 +84,13 @@ func run() error {
 		defer runtime.KeepAlive(make([]byte, 64<<20))
 	}
 
+	if *samplesFile != "" {
+		var err error
+		if b.starts, err = readSamples(*samplesFile); err != nil {
+			return err
+		}
+	}
+
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	p, err := newProcesses(*dir)
@@ -95,7 +105,10 @@ func run() error {
 		return err
 	}
 	fmt.Print(b.table())
-	return nil
+	if *samplesFile == "" {
+		return nil
+	}
+	return writeSamples(*samplesFile, b.starts)
 }
 
 // startTargets starts the brokers of a section, and returns the columns of its table.

@@ -33,36 +33,71 @@ func (b *bench) table() string {
 		for _, r := range w.rows {
 			line := []string{cmp.Or(r.label, r.name), r.unit}
 			for _, t := range b.targets {
-				line = append(line, formatMedian(b.samples[cell{r.name, t.name}]))
+				line = append(line, formatMedian(slices.Concat(b.series(r, t.name)...)))
 			}
 			for _, t := range b.targets[1:] {
-				line = append(line, r.formatRatio(b.samples[cell{r.name, b.targets[0].name}], b.samples[cell{r.name, t.name}]))
+				line = append(line, formatRatios(r.ratios(b.series(r, b.targets[0].name), b.series(r, t.name))))
 			}
 			writeLine(line)
 		}
 	}
+
+	if i := slices.IndexFunc(b.targets, func(t target) bool { return t.product == apache }); i >= 0 && b.rounds > 1 {
+		line := make([]string, len(header))
+		line[0], line[1] = "Kafka's last round of a start, relative to its first", "ratio"
+		line[2+i] = formatRatios([][]float64{b.gainsAfterWarmUp(b.targets[i].name)})
+		writeLine(line)
+	}
 	return out.String()
 }
 
-// formatRatio formats the median and the confidence interval of the rounds' ratios. Dividing
-// within a round cancels the changes of the machine's speed that outlast it.
-func (r row) formatRatio(first, other []float64) string {
-	if len(other) == 0 {
+// series returns a target's values of a row, for each start.
+func (b *bench) series(r row, target string) (starts [][]float64) {
+	for _, s := range b.starts {
+		if values := s[r.name][target]; len(values) > 0 {
+			starts = append(starts, values)
+		}
+	}
+	return starts
+}
+
+// ratio returns how many times better one value is than another.
+func (r row) ratio(one, other float64) float64 {
+	if r.lowerIsBetter {
+		return other / one
+	}
+	return one / other
+}
+
+// ratios returns the ratio of each round of each start. Dividing within a round cancels the changes
+// of the machine's speed that outlast it.
+func (r row) ratios(first, other [][]float64) [][]float64 {
+	starts := make([][]float64, len(other))
+	for s := range other {
+		for i, v := range other[s] {
+			starts[s] = append(starts[s], r.ratio(first[s][i], v))
+		}
+	}
+	return starts
+}
+
+// formatRatios formats the median and the confidence interval of the ratios of all starts. The
+// rounds of one start are not independent, so the interval also includes the median of each start.
+func formatRatios(starts [][]float64) string {
+	all := slices.Concat(starts...)
+	if len(all) == 0 {
 		return ""
 	}
-	if r.lowerIsBetter {
-		first, other = other, first
-	}
-	ratios := make([]float64, len(first))
-	for i := range ratios {
-		ratios[i] = first[i] / other[i]
-	}
 
-	text := fmt.Sprintf("%.2f", median(ratios))
-	if low, high, ok := medianInterval(ratios); ok {
-		text += fmt.Sprintf(" (%.2f–%.2f)", low, high)
+	text := fmt.Sprintf("%.2f", median(all))
+	low, high, ok := medianInterval(all)
+	if !ok {
+		return text
 	}
-	return text
+	for _, ratios := range starts {
+		low, high = min(low, median(ratios)), max(high, median(ratios))
+	}
+	return text + fmt.Sprintf(" (%.2f–%.2f)", low, high)
 }
 
 func formatMedian(samples []float64) string {

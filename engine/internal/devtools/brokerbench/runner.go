@@ -78,89 +78,78 @@ type bench struct {
 	targets   []target // the systems under test; the results compare targets[0] with each of the others
 	workloads []workload
 	rounds    int
-	warmup    time.Duration // how long Apache Kafka runs a workload before it is measured
+	warmup    time.Duration // see warmUp
 	load      load
-	flush     func()             // writes back the page cache
-	samples   map[cell][]float64 // one for each round, in order
+	flush     func()    // writes back the page cache
+	starts    []samples // one for each start of the brokers; run adds the last
 }
 
-// cell identifies one figure in the result table.
-type cell struct{ row, target string }
-
-const defaultRounds = 12
-
-// roundsPerSet is the number of rounds that share their topics and clients. New ones keep the disk
-// from filling, and a lucky file layout from deciding a ratio.
-const roundsPerSet = 6
-
-// run measures each workload in rounds, in which each target has one short turn.
+// run measures each workload in rounds, in which each target has one turn.
 func (b *bench) run(ctx context.Context) error {
-	b.samples = map[cell][]float64{}
-	warmup := b.warmup * time.Duration(3+2*len(b.targets[0].addresses)) // the JVMs are still cold
+	measured := samples{}
+	warmup := b.warmup * time.Duration(2+6*len(b.targets[0].addresses)) // the JVMs are still cold
 	for _, w := range b.workloads {
 		start := time.Now()
-		if err := b.runWorkload(ctx, w, warmup); err != nil {
+		if err := b.runWorkload(ctx, w, warmup, measured); err != nil {
 			return fmt.Errorf("measuring %q: %w", w.rows[0].name, err)
 		}
 		fmt.Fprintf(os.Stderr, "%4.0f s  %s\n", time.Since(start).Seconds(), w.rows[0].name)
 		warmup = b.warmup
 	}
+
+	b.starts = append(b.starts, measured)
 	return nil
 }
 
-func (b *bench) runWorkload(ctx context.Context, w workload, warmup time.Duration) error {
+func (b *bench) runWorkload(ctx context.Context, w workload, warmup time.Duration, measured samples) error {
 	targets := slices.DeleteFunc(slices.Clone(b.targets), func(t target) bool {
 		_, supported := w.settings[t.product]
 		return !supported
 	})
-	rounds, perSet := b.rounds, roundsPerSet
-	if w.slow {
-		rounds, perSet = (3*b.rounds+3)/4, 1
-	}
-
 	if i := slices.IndexFunc(targets, func(t target) bool { return t.product == apache }); i >= 0 {
-		if err := b.warmUp(ctx, w, targets[i], perSet, warmup); err != nil {
+		if err := b.warmUp(ctx, w, targets[i], warmup); err != nil {
 			return err
 		}
 	}
 
+	size := b.load
+	if w.long {
+		size.duration *= longTurns
+	}
+	return b.runRounds(ctx, w, size, targets, b.rounds, measured)
+}
+
+// runRounds adds rounds of a workload to measured.
+func (b *bench) runRounds(
+	ctx context.Context, w workload, size load, targets []target, rounds int, measured samples,
+) error {
+	perSet := roundsPerSet
+	if w.oneShot {
+		perSet = 1
+	}
 	for ; rounds > 0; rounds -= perSet {
-		if err := b.runSet(ctx, w, targets, min(rounds, perSet), b.samples); err != nil {
+		if err := b.runSet(ctx, w, size, targets, min(rounds, perSet), measured); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// warmUp runs a workload on Apache Kafka for at least d. Its JIT compiler waits for thousands of
-// calls of a method, which small batches reach many times sooner.
-func (b *bench) warmUp(ctx context.Context, w workload, kafka target, rounds int, d time.Duration) error {
-	small := *b
-	if !w.slow {
-		small.load.records /= 8
-		kafka.options = []kgo.Opt{kgo.ProducerBatchMaxBytes(32 << 10), kgo.MaxBufferedRecords(1000),
-			kgo.FetchMaxPartitionBytes(32 << 10)}
-	}
+// roundsPerSet is the number of rounds that share their topics and clients, so that a lucky file
+// layout does not decide a ratio.
+const roundsPerSet = 6
 
-	for start := time.Now(); time.Since(start) < d; {
-		if err := small.runSet(ctx, w, []target{kafka}, rounds, map[cell][]float64{}); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// runSet sets up a workload on each target, and adds some rounds to samples.
+// runSet sets up a workload on each target, and adds some rounds to measured.
 func (b *bench) runSet(
-	ctx context.Context, w workload, targets []target, rounds int, samples map[cell][]float64,
+	ctx context.Context, w workload, size load, targets []target, rounds int, measured samples,
 ) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute+100*b.load.duration)
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute+100*size.duration)
 	defer cancel()
 
 	turns := make([]func() ([]float64, bool), len(targets))
 	for i, target := range targets {
 		next, stop := iter.Pull(func(yield func([]float64) bool) {
-			if failed := w.run(ctx, trial{b.load, target, w.settings[target.product], yield}); failed != nil {
+			if failed := w.run(ctx, trial{size, target, w.settings[target.product], yield}); failed != nil {
 				err = errors.Join(err, fmt.Errorf("%s: %w", target.name, failed))
 			}
 		})
@@ -168,7 +157,7 @@ func (b *bench) runSet(
 		turns[i] = next
 	}
 
-	if !w.slow { // the first turn includes the setup, and fills the caches
+	if !w.oneShot { // the first turn includes the setup, and fills the caches
 		for _, turn := range turns {
 			if _, ok := turn(); !ok {
 				return err
@@ -185,8 +174,7 @@ func (b *bench) runSet(
 				return err
 			}
 			for k, r := range w.rows {
-				c := cell{r.name, targets[i].name}
-				samples[c] = append(samples[c], values[k])
+				measured.add(r.name, targets[i].name, values[k])
 			}
 		}
 	}

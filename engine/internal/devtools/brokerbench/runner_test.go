@@ -34,11 +34,11 @@ func TestSamplesOfARoundAreAdjacentTurns(t *testing.T) {
 				time.Sleep(time.Second)
 			}
 			return nil
-		}, syncedWithoutBare, row{name: "at"}), 42)
+		}, syncedWithoutBare, costRow("at", "s")), 42)
 		b.warmup = time.Second
 		require.NoError(t, b.run(t.Context()))
 
-		first, second := b.samples[cell{"at", ours}], b.samples[cell{"at", apache}]
+		first, second := b.starts[0]["at"][ours], b.starts[0]["at"][apache]
 		require.Len(t, first, 42)
 		require.Len(t, second, 42)
 		gaps := map[float64]bool{}
@@ -47,7 +47,7 @@ func TestSamplesOfARoundAreAdjacentTurns(t *testing.T) {
 			gaps[first[i]-second[i]] = true
 		}
 		assert.Equal(t, map[float64]bool{-1: true, 1: true}, gaps)
-		assert.Equal(t, map[string]int{ours: 7, apache: 8}, setups)
+		assert.Equal(t, 42/roundsPerSet, setups[ours])
 		assert.Zero(t, open)
 	})
 }
@@ -57,10 +57,10 @@ func TestOneShotWorkloadHasASetupForEachRound(t *testing.T) {
 	b := fakeBench(oneShot(func(_ context.Context, t trial) ([]float64, error) {
 		runs[t.name]++
 		return []float64{runs[t.name]}, nil
-	}, synced, row{name: "run"}), defaultRounds)
+	}, synced, row{name: "run"}), 9)
 
 	require.NoError(t, b.run(t.Context()))
-	assert.Equal(t, []float64{1, 2, 3, 4, 5, 6, 7, 8, 9}, b.samples[cell{"run", bare}])
+	assert.Equal(t, []float64{1, 2, 3, 4, 5, 6, 7, 8, 9}, b.starts[0]["run"][bare])
 }
 
 // The failure is in the setup, in a turn or in the cleanup.
@@ -79,4 +79,16 @@ func TestFailureEndsTheRun(t *testing.T) {
 		assert.ErrorIs(t, err, io.ErrClosedPipe)
 		assert.ErrorContains(t, err, `"rate": bare broker`)
 	}
+}
+
+func TestLongTurns(t *testing.T) {
+	w := oneShot(func(_ context.Context, t trial) ([]float64, error) {
+		return []float64{t.duration.Seconds(), 0}, nil
+	}, synced, throughputRows("rate")...)
+	b := fakeBench(w, 1)
+	b.workloads, b.load.duration = append(b.workloads, inLongTurns(w)), 2*time.Second
+
+	require.NoError(t, b.run(t.Context()))
+	assert.Contains(t, b.table(), "| rate | MB/s | 2 | 2 | 2 |")
+	assert.Contains(t, b.table(), "| ↳ in turns three times as long | MB/s | 6 | 6 | 6 |")
 }

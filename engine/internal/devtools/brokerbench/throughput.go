@@ -43,12 +43,13 @@ func (t trial) repeatThroughput(clients int, runClient clientFunc) error {
 	return t.repeat(func() ([]float64, error) { return t.measureThroughput(clients, t.duration, runClient) })
 }
 
-// produce measures the maximum produce throughput of a topic that is replicated to all brokers.
-func produce(producers, partitions int, newValue func(*rand.Rand) []byte, options ...kgo.Opt) measurement {
+// produce measures the maximum produce throughput of a topic that is replicated to all brokers,
+// and then the resident memory of the first broker.
+func produce(producers, partitions int, newValue func(*rand.Rand) []byte, options ...kgo.Opt) turn {
 	values := generateValues(newValue)
 	options = append(options, kgo.MaxBufferedBytes(32<<20)) // as in Kafka's Java producer
-	return func(ctx context.Context, t trial) error {
-		return t.withTopic(ctx, partitions, len(t.addresses), func(_ *kadm.Client, topic string) (err error) {
+	return func(ctx context.Context, t trial) (result []float64, err error) {
+		err = t.withTopic(ctx, partitions, len(t.addresses), func(_ *kadm.Client, topic string) (err error) {
 			clients := make([]*kgo.Client, producers)
 			for i := range clients {
 				if clients[i], err = t.connect(options...); err != nil {
@@ -66,23 +67,20 @@ func produce(producers, partitions int, newValue func(*rand.Rand) []byte, option
 				}
 				return n, failure.err
 			}
-			return t.repeatThroughput(producers, send)
-		})
-	}
-}
 
-// withMemory appends the broker's resident memory at the end of each turn to a measurement's results.
-func withMemory(m measurement) measurement {
-	return func(ctx context.Context, t trial) error {
-		var memoryErr error
-		report := t.report
-		t.report = func(values []float64) bool {
-			var size float64
-			size, memoryErr = residentMemory(t.pids[0])
-			return memoryErr == nil && report(append(values, size))
-		}
-		err := m(ctx, t)
-		return errors.Join(err, memoryErr)
+			// The clients connect, and the brokers open their files, before the timing starts.
+			if _, err := t.measureThroughput(producers, min(t.duration, 100*time.Millisecond), send); err != nil {
+				return err
+			}
+			if result, err = t.measureThroughput(producers, t.duration, send); err != nil {
+				return err
+			}
+
+			memory, err := residentMemory(t.pids[0])
+			result = append(result, memory)
+			return err
+		})
+		return result, err
 	}
 }
 

@@ -13,7 +13,9 @@ type workload struct {
 	run      measurement
 	settings topicSettings
 	rows     []row
-	slow     bool // each turn needs its own setup, so there are fewer rounds
+	oneShot  bool // each turn has its own setup
+	slow     bool // a turn does a fixed amount of work, which takes many seconds
+	long     bool // the turns are longer than those of other workloads; see inLongTurns
 }
 
 // measurement sets up a workload, reports its turns to the trial, and cleans up.
@@ -23,10 +25,11 @@ func repeated(run measurement, settings topicSettings, rows ...row) workload {
 	return workload{run: run, settings: settings, rows: rows}
 }
 
-// oneShot returns a workload that uses up its topic in one turn.
-func oneShot(
-	measure func(context.Context, trial) ([]float64, error), settings topicSettings, rows ...row,
-) workload {
+// turn sets up a workload, returns a value for each of its rows, and cleans up.
+type turn func(context.Context, trial) ([]float64, error)
+
+// oneShot returns a workload that has a new topic for each turn.
+func oneShot(measure turn, settings topicSettings, rows ...row) workload {
 	run := func(ctx context.Context, t trial) error {
 		t.quiesce()
 		values, err := measure(ctx, t)
@@ -35,7 +38,25 @@ func oneShot(
 		}
 		return err
 	}
-	return workload{run: run, settings: settings, rows: rows, slow: true}
+	return workload{run: run, settings: settings, rows: rows, oneShot: true}
+}
+
+// slow is like oneShot, for a turn whose length does not depend on load.duration.
+func slow(measure turn, settings topicSettings, rows ...row) workload {
+	w := oneShot(measure, settings, rows...)
+	w.slow = true
+	return w
+}
+
+// longTurns is how many times as long the turns of inLongTurns are.
+const longTurns = 3
+
+// inLongTurns returns a copy of w that shows whether its first ratio depends on the length of a turn.
+func inLongTurns(w workload) workload {
+	r := w.rows[0]
+	r.name, r.label = r.name+": long turns", "↳ in turns three times as long"
+	w.rows, w.long = []row{r}, true
+	return w
 }
 
 // topicSettings maps each broker implementation under test, such as Logbook or Apache Kafka, to the topic configs to
@@ -62,19 +83,20 @@ func costRow(name, unit string) row { return row{name: name, unit: unit, lowerIs
 
 func singleBrokerWorkloads() []workload {
 	onePartition, manyPartitions := produce(1, 1, randomValue), produce(8, 64, randomValue)
-	compressed := func(codec kgo.CompressionCodec) measurement {
+	compressed := func(codec kgo.CompressionCodec) turn {
 		return produce(1, 1, jsonValue, kgo.ProducerBatchCompression(codec))
 	}
+	first := oneShot(onePartition, synced, throughputRows("1 producer on 1 partition, with fsync")...)
 	return []workload{
-		repeated(onePartition, synced, throughputRows("1 producer on 1 partition, with fsync")...),
-		repeated(onePartition, unsynced, throughputRows("1 producer on 1 partition, no fsync")...),
-		repeated(manyPartitions, synced, throughputRows("8 producers on 64 partitions, with fsync")...),
-		repeated(withMemory(manyPartitions), unsynced, append(
+		first, inLongTurns(first),
+		oneShot(onePartition, unsynced, throughputRows("1 producer on 1 partition, no fsync")...),
+		oneShot(manyPartitions, synced, throughputRows("8 producers on 64 partitions, with fsync")...),
+		oneShot(manyPartitions, unsynced, append(
 			throughputRows("8 producers on 64 partitions, no fsync"),
 			costRow("↳ resident memory of the broker", "MB"))...),
-		repeated(compressed(kgo.Lz4Compression()), syncedWithoutBare,
+		oneShot(compressed(kgo.Lz4Compression()), syncedWithoutBare,
 			throughputRows("1 producer of lz4-compressed JSON, with fsync")...),
-		repeated(compressed(kgo.ZstdCompression()), syncedWithoutBare,
+		oneShot(compressed(kgo.ZstdCompression()), syncedWithoutBare,
 			throughputRows("1 producer of zstd-compressed JSON, with fsync")...),
 		repeated(consume(1), unsynced, throughputRows("1 consumer")...),
 		repeated(consume(8), unsynced, throughputRows("8 independent consumers of 1 partition")...),
@@ -84,38 +106,41 @@ func singleBrokerWorkloads() []workload {
 			costRow("median produce latency, one record in flight, with fsync", "µs")),
 		repeated(undisturbedLatency(1), syncedWithoutBare,
 			costRow("p99 produce latency, undisturbed, with fsync", "ms")),
-		oneShot(latencyDuringCleanup, syncedWithoutBare,
+		slow(latencyDuringCleanup, syncedWithoutBare,
 			costRow("p99 produce latency during retention, with fsync", "ms"),
 			costRow("p99 produce latency during compaction, with fsync", "ms"),
 			costRow("duration of that compaction", "s")),
 		// Topic creation runs last, because deleting its many files would disturb the other workloads.
-		oneShot(createPartitions, unsyncedWithoutBare,
+		slow(createPartitions, unsyncedWithoutBare,
 			costRow("create 1,000 partitions and write to each", "s")),
 	}
 }
 
 func remoteWorkloads() []workload {
-	return []workload{repeated(consume(1), unsynced, throughputRows("1 consumer on another host")...)}
+	first := repeated(consume(1), unsynced, throughputRows("1 consumer on another host")...)
+	return []workload{first, inLongTurns(first)}
 }
 
 func clusterWorkloads() []workload {
+	first := oneShot(produce(1, 1, randomValue), topicSettings{apache: minISR2, ours: minISR2},
+		throughputRows("1 producer, 3 replicas, defaults (only Logbook fsyncs)")...)
 	return []workload{
-		repeated(produce(1, 1, randomValue), topicSettings{apache: minISR2, ours: minISR2},
-			throughputRows("1 producer, 3 replicas, defaults (only Logbook fsyncs)")...),
-		repeated(produce(1, 1, randomValue), topicSettings{apache: syncedMinISR2, ours: minISR2},
+		first, inLongTurns(first),
+		oneShot(produce(1, 1, randomValue), topicSettings{apache: syncedMinISR2, ours: minISR2},
 			throughputRows("1 producer, 3 replicas, with fsync")...),
 		repeated(undisturbedLatency(2), syncedWithoutBare,
 			costRow("p99 produce latency, 2 replicas, undisturbed, with fsync", "ms")),
-		oneShot(latencyDuringCatchUp, syncedWithoutBare,
+		slow(latencyDuringCatchUp, syncedWithoutBare,
 			costRow("p99 produce latency while a third replica catches up, with fsync", "ms"),
 			costRow("duration of that catch-up", "s")),
 	}
 }
 
 func clientWorkloads() []workload {
+	first := repeated(joinAndRead(stream.MemberOptions{}), unsyncedWithoutBare,
+		row{name: "join a group and read, copying each record", unit: "MB/s"})
 	return []workload{
-		repeated(joinAndRead(stream.MemberOptions{}), unsyncedWithoutBare,
-			row{name: "join a group and read, copying each record", unit: "MB/s"}),
+		first, inLongTurns(first),
 		repeated(joinAndRead(stream.MemberOptions{SharedBuffers: true}), unsyncedWithoutBare,
 			row{name: "join a group and read, with `SharedBuffers`", unit: "MB/s"}),
 	}

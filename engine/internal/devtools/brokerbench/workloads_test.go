@@ -48,7 +48,7 @@ func TestWorkloads(t *testing.T) {
 			for _, r := range w.rows {
 				for _, target := range b.targets {
 					if _, supported := w.settings[target.product]; supported {
-						assert.Positive(t, median(b.samples[cell{r.name, target.name}]), "%s, %s", r.name, target.name)
+						assert.Positive(t, median(b.starts[0][r.name][target.name]), "%s, %s", r.name, target.name)
 					}
 				}
 			}
