@@ -18,6 +18,7 @@ var (
 	// word also matches names such as p99 and KIP-848, dates and versions, which are not numbers.
 	word      = regexp.MustCompile(`[\pL\d_]+(?:(?:[.,:/-]|\+\b)[\pL\d_]+)*`)
 	thousands = regexp.MustCompile(`^\d{1,3}(,\d{3})+$`)
+	exponents = strings.NewReplacer("k", "e3", "M", "e6")
 	// stepsLine and stepPoint match the text version of a line of measure.ShowDistribution.
 	stepsLine = regexp.MustCompile(`^(.*\(steps\):)(?:.* such as)?(.*)`)
 	stepPoint = regexp.MustCompile(`(\S+) at ([^\s,]+)`)
@@ -37,7 +38,7 @@ func parseAmount(text string) (amount, bool) {
 		text = strings.ReplaceAll(text, ",", "")
 	}
 
-	if v, err := strconv.ParseFloat(strings.NewReplacer("k", "e3", "M", "e6").Replace(text), 64); err == nil {
+	if v, err := strconv.ParseFloat(exponents.Replace(text), 64); err == nil {
 		return amount{value: v}, true
 	}
 	d, err := time.ParseDuration(text)
@@ -57,22 +58,28 @@ func parseTolerance(text string) (Tolerance, error) {
 	return t, nil
 }
 
-// allows never lets a count become or cease to be 0, since "none" and "some" are conclusions.
-func (t Tolerance) allows(saved, got amount) bool {
-	if !saved.isDuration && (saved.value == 0) != (got.value == 0) {
-		return false
+// matcher returns a function that reports whether a number is within the tolerance. It never lets a
+// count become or cease to be 0, since "none" and "some" are conclusions.
+func (t Tolerance) matcher() func(saved, got amount) bool {
+	var percent float64
+	largest := map[bool]float64{} // by isDuration
+	for _, text := range t {
+		number, isShare := strings.CutSuffix(text, "%")
+		if limit, _ := parseAmount(number); isShare {
+			percent = max(percent, limit.value)
+		} else {
+			largest[limit.isDuration] = max(largest[limit.isDuration], limit.value)
+		}
 	}
 
-	return slices.ContainsFunc(t, func(text string) bool {
-		number, isShare := strings.CutSuffix(text, "%")
-		limit, _ := parseAmount(number)
-		if isShare {
-			limit = amount{saved.value * limit.value / 100, saved.isDuration}
+	return func(saved, got amount) bool {
+		if !saved.isDuration && (saved.value == 0) != (got.value == 0) {
+			return false
 		}
 		const roundingError = 1e-12
-		return limit.isDuration == saved.isDuration &&
-			math.Abs(got.value-saved.value) <= limit.value*(1+roundingError)
-	})
+		limit := max(saved.value*percent/100, largest[saved.isDuration])
+		return math.Abs(got.value-saved.value) <= limit*(1+roundingError)
+	}
 }
 
 // splitAmounts returns a line's numbers, and its form without them and without its alignment.
@@ -113,11 +120,16 @@ func (t Tolerance) Adjust(saved, got Output, anyOrder bool) Output {
 		return got
 	}
 
-	unpaired := map[string][]string{} // by form
+	type savedLine struct {
+		text    string
+		amounts []amount
+	}
+	allows := t.matcher()
+	unpaired := map[string][]savedLine{} // by form
 	for _, text := range slices.Concat(saved.Displays, []string{saved.Stdout, saved.Stderr}) {
 		for line := range strings.SplitSeq(text, "\n") {
-			form, _ := splitAmounts(line)
-			unpaired[form] = append(unpaired[form], line)
+			form, amounts := splitAmounts(line)
+			unpaired[form] = append(unpaired[form], savedLine{line, amounts})
 		}
 	}
 
@@ -130,16 +142,17 @@ func (t Tolerance) Adjust(saved, got Output, anyOrder bool) Output {
 				continue
 			}
 
-			i := slices.IndexFunc(candidates, func(candidate string) bool {
-				_, want := splitAmounts(candidate)
-				return slices.EqualFunc(want, amounts, t.allows)
-			})
-			if i < 0 || !anyOrder && i > 0 {
-				i = 0
-			} else {
-				lines[n] = candidates[i]
+			if !anyOrder {
+				candidates = candidates[:1]
 			}
-			unpaired[form] = slices.Delete(candidates, i, i+1)
+			i := slices.IndexFunc(candidates, func(c savedLine) bool {
+				return slices.EqualFunc(c.amounts, amounts, allows)
+			})
+			if i >= 0 {
+				lines[n] = candidates[i].text
+				copy(candidates[1:], candidates[:i]) // over the one that is taken
+			}
+			unpaired[form] = unpaired[form][1:]
 		}
 		return strings.Join(lines, "\n")
 	}
