@@ -92,6 +92,23 @@ func TestKafkaTimeoutsApplyToConsumers(t *testing.T) {
 	assert.InEpsilon(t, 45*time.Second, g.Delays().Quantile(1), 0.1)
 }
 
+func TestDelaysWaitsForALongBacklog(t *testing.T) {
+	s := stage.Open(stage.Options{})
+	s.CreateTopic("flights", 1, 3)
+	g := s.NewGroup("billing", "flights", stage.GroupOptions{ProcessingTime: time.Second})
+	g.Start(1)
+	load := s.StartTopicLoad("flights", stage.AcksAll, stage.LoadOptions{Rate: 40})
+	s.Advance(time.Second)
+	load.Stop()
+
+	delays := g.Delays()
+	assert.InEpsilon(t, 40*time.Second, delays.Quantile(1), 0.1)
+
+	end := s.Now()
+	assert.Equal(t, delays, g.Delays())
+	assert.Equal(t, end, s.Now(), "nothing is left to wait for")
+}
+
 // BenchmarkRollingRestarts runs six restarts of five brokers, of about 77 virtual seconds each.
 func BenchmarkRollingRestarts(b *testing.B) {
 	for b.Loop() {

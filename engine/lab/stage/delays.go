@@ -1,7 +1,6 @@
 package stage
 
 import (
-	"slices"
 	"time"
 
 	"logbook/engine/internal/teaching/simclient"
@@ -19,6 +18,7 @@ func (s *Stage) noteProcessed(group string, e simclient.Event) {
 	key := groupValue{group, e.Records[0].Value}
 	if _, isRepeated := s.processedAt[key]; !isRepeated {
 		s.processedAt[key] = s.Now()
+		delete(s.unprocessed, key)
 	}
 }
 
@@ -44,7 +44,7 @@ func (g *Group) Delays() Durations {
 	}
 
 	if !s.polling {
-		g.awaitProcessing(slices.Clone(records))
+		g.awaitProcessing(records)
 	}
 
 	var delays Durations
@@ -64,18 +64,19 @@ func (g *Group) awaitProcessing(records []loadRecord) {
 	const checkEvery = 100 * time.Millisecond
 
 	s, opt := g.stage(), g.client().Options()
-	patience := s.recoveryLimit() + opt.SessionTimeout + opt.ProcessingTime
-	for idle := time.Duration(0); idle < patience; idle += checkEvery {
-		before := len(records)
-		records = slices.DeleteFunc(records, func(r loadRecord) bool {
-			_, ok := s.processedAt[groupValue{g.client().Name(), r.value()}]
-			return ok
-		})
-		if len(records) == 0 {
-			return
+	s.unprocessed = map[groupValue]bool{}
+	for _, r := range records {
+		key := groupValue{g.client().Name(), r.value()}
+		if _, ok := s.processedAt[key]; !ok {
+			s.unprocessed[key] = true
 		}
-		if len(records) < before {
-			idle = 0
+	}
+
+	patience := s.recoveryLimit() + opt.SessionTimeout + opt.ProcessingTime
+	before := len(s.unprocessed)
+	for idle := time.Duration(0); idle < patience && len(s.unprocessed) > 0; idle += checkEvery {
+		if len(s.unprocessed) < before {
+			idle, before = 0, len(s.unprocessed)
 		}
 		s.advance(checkEvery)
 	}

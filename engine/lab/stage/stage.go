@@ -86,6 +86,7 @@ type Stage struct {
 	areLoadsPaused bool // since a call of Stop
 	committed      committedLogs
 	processedAt    map[groupValue]time.Duration
+	unprocessed    map[groupValue]bool     // what Group.Delays waits for
 	rackLinks      map[[2]string]*rackLink // by the racks' names, in ascending order
 
 	partitionCounts map[string]int  // of every topic that has existed
