@@ -33,6 +33,32 @@ func Reach(uses map[string]bool, all []*Declaration, leadsTo Rule) map[string]bo
 	return reached
 }
 
+// Needs returns a function that is [Reach] with the rule [MayNeed]. It visits only the declarations
+// that it reaches, so it suits many searches among the same ones.
+func Needs(all []*Declaration) func(uses map[string]bool) map[string]bool {
+	byName := map[string][]*Declaration{}
+	for _, d := range all {
+		for _, name := range append([]string{d.Receiver}, d.Names...) {
+			byName[name] = append(byName[name], d)
+		}
+	}
+
+	return func(uses map[string]bool) map[string]bool {
+		reached := map[string]bool{}
+		for queue := []map[string]bool{uses}; len(queue) > 0; queue = queue[1:] {
+			for name, isUsed := range queue[0] {
+				if isUsed && !reached[name] {
+					reached[name] = true
+					for _, d := range byName[name] {
+						queue = append(queue, d.Uses)
+					}
+				}
+			}
+		}
+		return reached
+	}
+}
+
 // MayNeed is the rule for code that must not be missed. It errs on the side of too much: a type
 // leads to all of its methods, since sort.Sort or fmt.Println need not name them.
 func MayNeed(uses map[string]bool, d *Declaration) bool {

@@ -1,6 +1,8 @@
 package cells_test
 
 import (
+	"fmt"
+	"math/rand/v2"
 	"strings"
 	"testing"
 
@@ -51,6 +53,28 @@ func init() { input() }`).Parse()
 		assert.Equal(t, c.mayNeed, reach(cells.MayNeed), c.code)
 		assert.Equal(t, c.calls, reach(cells.Calls), c.code)
 		assert.Equal(t, cells.Uses(cell.Main.Body), uses, "Reach changed its argument")
+	}
+}
+
+func TestNeedsEqualsReach(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	forms := []string{
+		"func n%d() { n%d(); x.n%d() }", "var n%d = n%d + n%d", "const n%d, n%d = 1, n%d",
+		"type n%d struct{ a n%d; b n%d }", "func (n%d) m%d() { n%d() }",
+	}
+	for range 200 {
+		var all []*cells.Declaration
+		for range 20 {
+			code := fmt.Sprintf(forms[random.N(len(forms))], random.N(20), random.N(20), random.N(20))
+			x, err := cells.Split(code).Parse()
+			require.NoError(t, err)
+			all = append(all, x.Declarations(1)...)
+		}
+
+		needs := cells.Needs(all)
+		for _, d := range all {
+			require.Equal(t, cells.Reach(d.Uses, all, cells.MayNeed), needs(d.Uses), d.Text)
+		}
 	}
 }
 

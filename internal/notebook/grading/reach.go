@@ -22,10 +22,10 @@ func separate(versions map[string]*Declaration) (list []*cells.Declaration) {
 
 // startupUses returns what each declaration that runs at the start may need, by its key.
 func startupUses(all []*cells.Declaration) map[string]map[string]bool {
-	uses := map[string]map[string]bool{}
+	uses, needs := map[string]map[string]bool{}, cells.Needs(all)
 	for _, d := range all {
 		if d.RunsAtStart() {
-			uses[d.Keys[0]] = cells.Reach(d.Uses, all, cells.MayNeed)
+			uses[d.Keys[0]] = needs(d.Uses)
 		}
 	}
 	return uses

@@ -1,7 +1,6 @@
 package session
 
 import (
-	"cmp"
 	"fmt"
 	"go/token"
 	"go/types"
@@ -179,6 +178,8 @@ type usage struct {
 	names   map[string]bool               // its identifiers
 	byKey   map[string]*cells.Declaration // its declarations
 	all     map[string]*cells.Declaration // those and the program's other declarations
+
+	needs func(uses map[string]bool) map[string]bool // among all of them
 }
 
 func newUsage(p *cells.Program, isTest bool) *usage {
@@ -192,12 +193,9 @@ func newUsage(p *cells.Program, isTest bool) *usage {
 		}
 	}
 
-	// Code mostly uses what ran before it, so in this order Reach needs few rounds.
-	newestFirst := slices.SortedFunc(slices.Values(p.Declarations), func(a, b *cells.Declaration) int {
-		return cmp.Compare(b.Cell, a.Cell)
-	})
 	u := &usage{program: p, byKey: map[string]*cells.Declaration{}, all: map[string]*cells.Declaration{}}
-	u.names = cells.Reach(roots, newestFirst, cells.MayNeed)
+	u.needs = cells.Needs(p.Declarations)
+	u.names = u.needs(roots)
 	for _, d := range p.Declarations {
 		for _, key := range d.Keys {
 			u.all[key] = d
@@ -233,7 +231,7 @@ func (u *usage) wouldChangeWith(d *cells.Declaration) bool {
 
 // sharesVariableWith reports whether an initializer may change a variable that the program uses.
 func (u *usage) sharesVariableWith(d *cells.Declaration) bool {
-	for name := range cells.Reach(d.Uses, u.program.Declarations, cells.MayNeed) {
+	for name := range u.needs(d.Uses) {
 		if used := u.byKey[name]; used != nil && used.Kind == token.VAR {
 			return true
 		}
