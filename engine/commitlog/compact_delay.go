@@ -15,21 +15,27 @@ import (
 // dirtyRatio is how many bytes a compaction may rewrite for each new byte.
 const dirtyRatio = 8
 
+// delayedPerMerge is how many waiting segments share a merge. They do not shrink, so a merge after
+// each roll would copy the same records again and again.
+const delayedPerMerge = 16
+
 // compactionDelay tracks the records for which compaction has been put off. Log.compactMu guards
 // it. It is not stored, so the first compaction after Open never waits.
 type compactionDelay struct {
 	since       time.Time // when the latest complete compaction began
 	truncations int64     // Log.truncations at that time
-	checkedEnd  int64     // the records that arrived since then have no tombstone below this offset
+	checkedEnd  int64     // the records that arrived since then delete nothing below this offset
 	bytes       int64     // their size, up to checkedEnd
+	unmerged    int       // how many segments of them have arrived since the latest merge
 }
 
 // SetEagerCompaction makes [Log.CompactEligible] remove replaced values at once, however much it
-// has to rewrite for them. A log needs that if it promises a time by which they are gone.
+// has to rewrite for them. A log needs that if it promises a time by which they are gone, or if
+// [Log.Retain] limits its size, where they would push out the latest values of other keys.
 func (l *Log) SetEagerCompaction(eager bool) { l.eagerCompaction.Store(eager) }
 
 // mayWait reports whether the compaction of the first n segments can be put off, because it would
-// free little and delete no key.
+// free little, delete no key and end no transaction.
 func (c *compaction) mayWait(n int) bool {
 	delay := &c.log.compactionDelay
 	waited := c.now.Sub(delay.since)
@@ -51,7 +57,17 @@ func (c *compaction) mayWait(n int) bool {
 			return false
 		}
 		delay.checkedEnd = s.end
+		delay.unmerged++
 	}
+	return true
+}
+
+// takeMerge reports whether it is time to merge the waiting segments, and if so starts a new count.
+func (d *compactionDelay) takeMerge() bool {
+	if d.unmerged < delayedPerMerge {
+		return false
+	}
+	d.unmerged = 0
 	return true
 }
 
@@ -67,7 +83,7 @@ func (c *compaction) addDelayed(f record.Frame, total int64) error {
 	}
 
 	delay.bytes += int64(len(f.Bytes))
-	if dirtyRatio*delay.bytes >= total {
+	if dirtyRatio*delay.bytes >= total || f.Attributes.Control() {
 		return errDue
 	}
 	for c.it.Reset(f); c.it.Next(); {

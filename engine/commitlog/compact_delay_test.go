@@ -35,6 +35,11 @@ func openLarge(t *testing.T) *clockedLog {
 func TestWhatEndsTheDelayOfACompaction(t *testing.T) {
 	for name, end := range map[string]func(*clockedLog){
 		"a tombstone": func(l *clockedLog) { l.addSegment(record.Record{Key: []byte("9")}) },
+		"a transaction marker": func(l *clockedLog) {
+			appendTransactional(l.t, l.Log, 1, keyed("9", "aborted"))
+			appendMarker(l.t, l.Log, 1, false)
+			l.roll()
+		},
 		"an eighth of the log": func(l *clockedLog) {
 			l.addSegment(keyed("new", strings.Repeat(largeValue, largeLogKeys/6)))
 		},
@@ -62,6 +67,19 @@ func TestWhatEndsTheDelayOfACompaction(t *testing.T) {
 			assert.NotContains(t, readValues(t, l.Log), int64(5))
 		})
 	}
+}
+
+func TestWaitingSegmentsAreMergedRarely(t *testing.T) {
+	l := openLarge(t)
+	merges := 0
+	for range 40 {
+		l.addSegment(keyed("5", "new"))
+		if l.compact().Merged > 0 {
+			merges++
+		}
+		require.LessOrEqual(t, len(segmentFiles(l.disk)), 18)
+	}
+	assert.Equal(t, 2, merges)
 }
 
 func TestExpiredTombstoneDoesNotWait(t *testing.T) {

@@ -203,7 +203,7 @@ func (m *maintainer) compactPartition(p Partition) error {
 		return nil
 	}
 	m.s.node.SetMergeSpan(p, set.RetentionAge/mergeSpansPerRetention)
-	m.s.node.SetEagerCompaction(p, set.MaxCompactionLag != math.MaxInt64)
+	m.s.node.SetEagerCompaction(p, set.MaxCompactionLag != math.MaxInt64 || set.RetentionBytes > 0)
 	return m.s.node.Compact(p, set.TombstoneRetention, set.MinCompactionLag)
 }
 

@@ -336,10 +336,13 @@ func TestReplayOfOldRecords(t *testing.T) {
 	}
 }
 
-func TestMaxCompactionLagRemovesAFewReplacedValues(t *testing.T) {
-	for setting, want := range map[string]int{"segment.ms": 12, "max.compaction.lag.ms": 11} {
+// Under retention.bytes, replaced values would push out the latest values of other keys.
+func TestSettingsThatRemoveAFewReplacedValuesAtOnce(t *testing.T) {
+	for setting, want := range map[string]int{"retention.ms": 12, "max.compaction.lag.ms": 11, "retention.bytes": 11} {
 		t.Run(setting, func(t *testing.T) {
-			b := startWithFlights(t, topic.Settings{"cleanup.policy": "compact", setting: "1"})
+			b := startWithFlights(t, topic.Settings{
+				"cleanup.policy": "compact,delete", "segment.ms": "1", setting: "1000000000",
+			})
 			b.writeAged("small", 0)
 			for i := range 10 {
 				b.writeAged(strings.Repeat(fmt.Sprint(i), 60_000), 0)
