@@ -113,56 +113,98 @@ func reduceDistribution(line string) string {
 	return fmt.Sprint(m[1], " ", median, " to ", largest)
 }
 
+// A numberLine is a line of output that has numbers.
+type numberLine struct {
+	text    *string
+	amounts []amount
+}
+
+// splitByForm returns the lines of each display, of stdout and of stderr. Those with numbers are
+// also listed by their form.
+func splitByForm(o Output) (texts [][]string, byForm map[string][]numberLine) {
+	byForm = map[string][]numberLine{}
+	for _, text := range slices.Concat(o.Displays, []string{o.Stdout, o.Stderr}) {
+		lines := strings.Split(text, "\n")
+		for i, line := range lines {
+			if form, amounts := splitAmounts(line); len(amounts) > 0 {
+				byForm[form] = append(byForm[form], numberLine{&lines[i], amounts})
+			}
+		}
+		texts = append(texts, lines)
+	}
+	return texts, byForm
+}
+
 // Adjust returns got with each line that is within the tolerance replaced by its saved line. Lines
-// of the same form are paired in their order.
+// of the same form are paired in their order, or with anyOrder so that as many as possible match.
 func (t Tolerance) Adjust(saved, got Output, anyOrder bool) Output {
 	if t == nil {
 		return got
 	}
 
-	type savedLine struct {
-		text    string
-		amounts []amount
-	}
 	allows := t.matcher()
-	unpaired := map[string][]savedLine{} // by form
-	for _, text := range slices.Concat(saved.Displays, []string{saved.Stdout, saved.Stderr}) {
-		for line := range strings.SplitSeq(text, "\n") {
-			form, amounts := splitAmounts(line)
-			unpaired[form] = append(unpaired[form], savedLine{line, amounts})
-		}
-	}
+	_, savedByForm := splitByForm(saved)
+	texts, gotByForm := splitByForm(got)
+	for form, lines := range gotByForm {
+		want := savedByForm[form]
+		fits := func(g, s int) bool { return slices.EqualFunc(want[s].amounts, lines[g].amounts, allows) }
 
-	adjustText := func(text string) string {
-		lines := strings.Split(text, "\n")
-		for n, line := range lines {
-			form, amounts := splitAmounts(line)
-			candidates := unpaired[form]
-			if len(amounts) == 0 || len(candidates) == 0 {
-				continue
+		var partners []int // of the saved lines
+		if anyOrder {
+			partners = pair(len(lines), len(want), fits)
+		} else {
+			for g := range min(len(lines), len(want)) {
+				partners = append(partners, g)
 			}
-
-			if !anyOrder {
-				candidates = candidates[:1]
-			}
-			i := slices.IndexFunc(candidates, func(c savedLine) bool {
-				return slices.EqualFunc(c.amounts, amounts, allows)
-			})
-			if i >= 0 {
-				lines[n] = candidates[i].text
-				copy(candidates[1:], candidates[:i]) // over the one that is taken
-			}
-			unpaired[form] = unpaired[form][1:]
 		}
-		return strings.Join(lines, "\n")
+		for s, g := range partners {
+			if g >= 0 && fits(g, s) {
+				*lines[g].text = *want[s].text
+			}
+		}
 	}
 
 	got.Displays = slices.Clone(got.Displays)
-	for i, text := range got.Displays {
-		got.Displays[i] = adjustText(text)
+	for i := range got.Displays {
+		got.Displays[i] = strings.Join(texts[i], "\n")
 	}
-	got.Stdout, got.Stderr = adjustText(got.Stdout), adjustText(got.Stderr)
+	got.Stdout, got.Stderr = strings.Join(texts[len(texts)-2], "\n"), strings.Join(texts[len(texts)-1], "\n")
 	return got
+}
+
+// pair matches as many printed lines as possible with saved lines that they fit. It returns the
+// printed line of each saved line, or -1.
+func pair(printed, saved int, fits func(printed, saved int) bool) (partners []int) {
+	partners = slices.Repeat([]int{-1}, saved)
+	tried := make([]bool, saved) // since the latest change of partners
+
+	// place finds a saved line for g. If none is free, it takes one whose partner can move.
+	var place func(g int) bool
+	place = func(g int) bool {
+		for s, partner := range partners {
+			if partner < 0 && fits(g, s) {
+				partners[s] = g
+				return true
+			}
+		}
+		for s, partner := range partners {
+			if partner >= 0 && !tried[s] && fits(g, s) {
+				tried[s] = true
+				if place(partner) {
+					partners[s] = g
+					return true
+				}
+			}
+		}
+		return false
+	}
+
+	for g := range printed {
+		if place(g) {
+			clear(tried)
+		}
+	}
+	return partners
 }
 
 // suggestedTolerances grow from one to the next.

@@ -3,6 +3,8 @@ package expect
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -34,6 +36,33 @@ func TestToleranceEqualsArithmetic(t *testing.T) {
 
 		gap := func(n int) string { return fmt.Sprint("gap ", time.Duration(n)*1900*time.Millisecond) }
 		require.Equal(t, isInShare, passesWith(t, rule, gap(saved), gap(got)), "%s: %s for %s", rule, gap(got), gap(saved))
+	}
+}
+
+// The oracle tries every order.
+func TestToleranceInAnyOrder(t *testing.T) {
+	var fitsInSomeOrder func(saved, got []int) bool
+	fitsInSomeOrder = func(saved, got []int) bool {
+		for i, s := range saved {
+			rest := slices.Concat(saved[:i], saved[i+1:])
+			if 10*max(got[0]-s, s-got[0]) <= s && fitsInSomeOrder(rest, got[1:]) {
+				return true
+			}
+		}
+		return len(saved) == 0
+	}
+
+	random := rand.New(rand.NewPCG(1, 2))
+	text := func(numbers []int) string {
+		return strings.ReplaceAll(strings.Trim(fmt.Sprint(numbers), "[]"), " ", "\n")
+	}
+	for range 300 {
+		var saved, got []int
+		for range 1 + random.N(5) {
+			saved, got = append(saved, 100+random.N(30)), append(got, 100+random.N(30))
+		}
+		passes := passesWith(t, "// test: tolerance 10%\n// test: ignore order", text(saved), text(got))
+		require.Equal(t, fitsInSomeOrder(saved, got), passes, "%v for %v", got, saved)
 	}
 }
 
