@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"logbook/engine/internal/storage/buffer"
+	"logbook/engine/internal/buffer"
 	"logbook/engine/internal/storage/disk"
 	"logbook/engine/record"
 )

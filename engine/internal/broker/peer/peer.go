@@ -22,7 +22,7 @@ import (
 	"logbook/engine/commitlog"
 	"logbook/engine/controller"
 	"logbook/engine/internal/broker/coordinator"
-	"logbook/engine/internal/storage/buffer"
+	"logbook/engine/internal/buffer"
 	"logbook/engine/replica"
 	"logbook/engine/service"
 )

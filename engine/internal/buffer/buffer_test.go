@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"logbook/engine/internal/storage/buffer"
+	"logbook/engine/internal/buffer"
 )
 
 // Take always returns an empty buffer with the requested capacity.
