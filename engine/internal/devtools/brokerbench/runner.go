@@ -87,27 +87,25 @@ type bench struct {
 // run measures each workload in rounds, in which each target has one turn.
 func (b *bench) run(ctx context.Context) error {
 	measured := samples{}
-	warmup := b.warmup * time.Duration(2+6*len(b.targets[0].addresses)) // the JVMs are still cold
 	for _, w := range b.workloads {
 		start := time.Now()
-		if err := b.runWorkload(ctx, w, warmup, measured); err != nil {
+		if err := b.runWorkload(ctx, w, measured); err != nil {
 			return fmt.Errorf("measuring %q: %w", w.rows[0].name, err)
 		}
 		fmt.Fprintf(os.Stderr, "%4.0f s  %s\n", time.Since(start).Seconds(), w.rows[0].name)
-		warmup = b.warmup
 	}
 
 	b.starts = append(b.starts, measured)
 	return nil
 }
 
-func (b *bench) runWorkload(ctx context.Context, w workload, warmup time.Duration, measured samples) error {
+func (b *bench) runWorkload(ctx context.Context, w workload, measured samples) error {
 	targets := slices.DeleteFunc(slices.Clone(b.targets), func(t target) bool {
 		_, supported := w.settings[t.product]
 		return !supported
 	})
 	if i := slices.IndexFunc(targets, func(t target) bool { return t.product == apache }); i >= 0 {
-		if err := b.warmUp(ctx, w, targets[i], warmup); err != nil {
+		if err := b.warmUp(ctx, w, targets[i], len(measured) == 0); err != nil {
 			return err
 		}
 	}

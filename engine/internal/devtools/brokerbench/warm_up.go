@@ -8,17 +8,20 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// The warm-up ends with a step that is no more than maxWarmGain times as good as the best before it.
+// A warm-up ends after steadySteps steps in a row in which no figure was more than maxWarmGain times
+// as good as its best before. A single such step can be noise.
 const (
 	maxWarmGain  = 1.05
+	steadySteps  = 2
 	turnsPerStep = 3
-	maxSteps     = 10
+	maxSteps     = 20
 )
 
-// warmUp runs a workload on Apache Kafka for at least d, and then until its result stops improving.
-// A slow workload runs only for d, and the one of inLongTurns follows a warm-up.
-func (b *bench) warmUp(ctx context.Context, w workload, kafka target, d time.Duration) error {
-	if w.long || d == 0 {
+// warmUp runs a workload on Apache Kafka for a minimum time, and then until its results stop
+// improving. isCold means that the JVMs have run no workload yet. A slow workload runs only for the
+// minimum time, and the one of inLongTurns follows a warm-up.
+func (b *bench) warmUp(ctx context.Context, w workload, kafka target, isCold bool) error {
+	if w.long || b.warmup == 0 {
 		return nil
 	}
 
@@ -31,29 +34,46 @@ func (b *bench) warmUp(ctx context.Context, w workload, kafka target, d time.Dur
 			kgo.ProducerBatchMaxBytes(32 << 10), kgo.MaxBufferedRecords(1000), kgo.FetchMaxPartitionBytes(32 << 10),
 		}
 	}
-	for start := time.Now(); time.Since(start) < d; {
+	minimum := b.warmup
+	if isCold {
+		minimum *= time.Duration(2 + 6*len(kafka.addresses))
+	}
+	for start := time.Now(); time.Since(start) < minimum; {
 		if err := b.runRounds(ctx, w, size, []target{small}, rounds, samples{}); err != nil {
 			return err
 		}
 	}
-	if w.slow {
-		return nil
-	}
 
-	r, best := w.rows[0], 0.0
+	switch {
+	case w.slow:
+		return nil
+	case isCold: // short turns would hide a gain that takes minutes
+		size = b.load
+	}
+	return b.runUntilSteady(ctx, w, size, kafka)
+}
+
+func (b *bench) runUntilSteady(ctx context.Context, w workload, size load, kafka target) error {
+	best, steady := make([]float64, len(w.rows)), 0
 	for step := range maxSteps {
 		measured := samples{}
 		if err := b.runRounds(ctx, w, size, []target{kafka}, turnsPerStep, measured); err != nil {
 			return err
 		}
-		latest := median(measured[r.name][kafka.name])
-		if step > 0 && r.ratio(latest, best) <= maxWarmGain {
+
+		steady++
+		for i, r := range w.rows {
+			latest := median(measured[r.name][kafka.name])
+			if step == 0 || r.ratio(latest, best[i]) > maxWarmGain {
+				best[i], steady = latest, 0
+			}
+		}
+		if steady == steadySteps {
 			return nil
 		}
-		best = latest
 	}
 	return fmt.Errorf("%s still improves after its warm-up, to %s %s; raise -warmup",
-		kafka.name, formatValue(best), r.unit)
+		kafka.name, formatValue(best[0]), w.rows[0].unit)
 }
 
 // gainsAfterWarmUp returns, for each workload and start, how many times better a target's last round
