@@ -111,9 +111,7 @@ func (b *bench) runWorkload(ctx context.Context, w workload, measured samples) e
 	}
 
 	size := b.load
-	if w.long {
-		size.duration *= longTurns
-	}
+	size.duration *= time.Duration(max(w.stretch, 1))
 	return b.runRounds(ctx, w, size, targets, b.rounds, measured)
 }
 

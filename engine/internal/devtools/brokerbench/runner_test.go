@@ -86,9 +86,9 @@ func TestLongTurns(t *testing.T) {
 		return []float64{t.duration.Seconds(), 0}, nil
 	}, synced, throughputRows("rate")...)
 	b := fakeBench(w, 1)
-	b.workloads, b.load.duration = append(b.workloads, inLongTurns(w)), 2*time.Second
+	b.workloads, b.load.duration = append(b.workloads, inLongTurns(w, 3)), 2*time.Second
 
 	require.NoError(t, b.run(t.Context()))
 	assert.Contains(t, b.table(), "| rate | MB/s | 2 | 2 | 2 |")
-	assert.Contains(t, b.table(), "| ↳ in turns three times as long | MB/s | 6 | 6 | 6 |")
+	assert.Contains(t, b.table(), "| ↳ in turns 3 times as long | MB/s | 6 | 6 | 6 |")
 }

@@ -21,7 +21,7 @@ const (
 // improving. isCold means that the JVMs have run no workload yet. A slow workload runs only for the
 // minimum time, and the one of inLongTurns follows a warm-up.
 func (b *bench) warmUp(ctx context.Context, w workload, kafka target, isCold bool) error {
-	if w.long || b.warmup == 0 {
+	if w.stretch > 0 || b.warmup == 0 {
 		return nil
 	}
 

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -15,7 +16,7 @@ type workload struct {
 	rows     []row
 	oneShot  bool // each turn has its own setup
 	slow     bool // a turn does a fixed amount of work, which takes many seconds
-	long     bool // the turns are longer than those of other workloads; see inLongTurns
+	stretch  int  // if not 0, how many times as long as usual the turns are; see inLongTurns
 }
 
 // measurement sets up a workload, reports its turns to the trial, and cleans up.
@@ -48,14 +49,15 @@ func slow(measure turn, settings topicSettings, rows ...row) workload {
 	return w
 }
 
-// longTurns is how many times as long the turns of inLongTurns are.
-const longTurns = 3
+// outlastsPageCache stretches a turn until a broker that does not fsync has to wait for the disk.
+const outlastsPageCache = 8
 
 // inLongTurns returns a copy of w that shows whether its first ratio depends on the length of a turn.
-func inLongTurns(w workload) workload {
+func inLongTurns(w workload, times int) workload {
 	r := w.rows[0]
-	r.name, r.label = r.name+": long turns", "↳ in turns three times as long"
-	w.rows, w.long = []row{r}, true
+	r.label = fmt.Sprintf("↳ in turns %d times as long", times)
+	r.name += " " + r.label
+	w.rows, w.stretch = []row{r}, times
 	return w
 }
 
@@ -87,9 +89,10 @@ func singleBrokerWorkloads() []workload {
 		return produce(1, 1, jsonValue, kgo.ProducerBatchCompression(codec))
 	}
 	first := oneShot(onePartition, synced, throughputRows("1 producer on 1 partition, with fsync")...)
+	buffered := oneShot(onePartition, unsynced, throughputRows("1 producer on 1 partition, no fsync")...)
 	return []workload{
-		first, inLongTurns(first),
-		oneShot(onePartition, unsynced, throughputRows("1 producer on 1 partition, no fsync")...),
+		first, inLongTurns(first, 3),
+		buffered, inLongTurns(buffered, outlastsPageCache),
 		oneShot(manyPartitions, synced, throughputRows("8 producers on 64 partitions, with fsync")...),
 		oneShot(manyPartitions, unsynced, append(
 			throughputRows("8 producers on 64 partitions, no fsync"),
@@ -118,14 +121,14 @@ func singleBrokerWorkloads() []workload {
 
 func remoteWorkloads() []workload {
 	first := repeated(consume(1), unsynced, throughputRows("1 consumer on another host")...)
-	return []workload{first, inLongTurns(first)}
+	return []workload{first, inLongTurns(first, 3)}
 }
 
 func clusterWorkloads() []workload {
 	first := oneShot(produce(1, 1, randomValue), topicSettings{apache: minISR2, ours: minISR2},
 		throughputRows("1 producer, 3 replicas, defaults (only Logbook fsyncs)")...)
 	return []workload{
-		first, inLongTurns(first),
+		first, inLongTurns(first, 3), inLongTurns(first, outlastsPageCache),
 		oneShot(produce(1, 1, randomValue), topicSettings{apache: syncedMinISR2, ours: minISR2},
 			throughputRows("1 producer, 3 replicas, with fsync")...),
 		repeated(undisturbedLatency(2), syncedWithoutBare,
@@ -140,7 +143,7 @@ func clientWorkloads() []workload {
 	first := repeated(joinAndRead(stream.MemberOptions{}), unsyncedWithoutBare,
 		row{name: "join a group and read, copying each record", unit: "MB/s"})
 	return []workload{
-		first, inLongTurns(first),
+		first, inLongTurns(first, 3),
 		repeated(joinAndRead(stream.MemberOptions{SharedBuffers: true}), unsyncedWithoutBare,
 			row{name: "join a group and read, with `SharedBuffers`", unit: "MB/s"}),
 	}
