@@ -34,10 +34,7 @@ func run() error {
 	if len(os.Args) == 4 && os.Args[1] == "bare" {
 		return serveBare(os.Args[2], os.Args[3])
 	}
-	b := bench{flush: flushPageCache, load: load{quiesce: func() {
-		time.Sleep(300 * time.Millisecond) // brokers delete a topic's files asynchronously
-		flushPageCache()
-	}}}
+	b := bench{flush: flushPageCache}
 	var otherBuilds []string
 	var only regexp.Regexp
 	logbook := flag.String("logbook", "", "path of the logbook binary")
@@ -98,6 +95,7 @@ func run() error {
 		return err
 	}
 	defer p.stop()
+	b.load.quiesce = p.quiesce
 	if b.targets, err = startTargets(ctx, p, *section, *logbook, otherBuilds); err != nil {
 		return err
 	}

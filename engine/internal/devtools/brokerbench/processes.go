@@ -128,6 +128,20 @@ func (p *processes) start(ctx context.Context, t target, brokers ...*exec.Cmd) e
 	})
 }
 
+// quiesce waits until the disk is idle. Brokers delete a topic's files asynchronously, and deleting
+// gigabytes can stall every fsync for seconds.
+func (p *processes) quiesce() {
+	const noise = 1 << 20
+	for {
+		before := freeSpace(p.dir)
+		time.Sleep(300 * time.Millisecond)
+		flushPageCache()
+		if freeSpace(p.dir) < before+noise {
+			return
+		}
+	}
+}
+
 func (p *processes) stop() {
 	for _, c := range p.started {
 		_ = c.Process.Kill()

@@ -10,6 +10,13 @@ import (
 // flushPageCache writes back dirty pages, so that one broker's writes do not slow the next measurement.
 func flushPageCache() { syscall.Sync() }
 
+// freeSpace returns the free bytes of the file system that has dir, or 0 if it cannot tell.
+func freeSpace(dir string) int64 {
+	var fs unix.Statfs_t
+	_ = unix.Statfs(dir, &fs)
+	return int64(fs.Bavail) * fs.Bsize
+}
+
 // sleepUntil uses nanosleep, because time.Sleep oversleeps by up to a millisecond, which would be counted as latency.
 func sleepUntil(t time.Time) {
 	for d := time.Until(t); d > 0; d = time.Until(t) {

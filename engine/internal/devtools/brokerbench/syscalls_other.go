@@ -13,6 +13,9 @@ import (
 // flushPageCache is implemented only on Linux.
 func flushPageCache() {}
 
+// freeSpace is implemented only on Linux.
+func freeSpace(string) int64 { return 0 }
+
 func sleepUntil(t time.Time) { time.Sleep(time.Until(t)) }
 
 // cpuTime returns the user and system CPU time of a process. ps prints it as minutes:seconds.

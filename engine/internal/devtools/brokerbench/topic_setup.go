@@ -62,11 +62,14 @@ func (t trial) withTopic(ctx context.Context, partitions, replicas int, fn func(
 	}
 	admin, name := kadm.NewClient(c), fmt.Sprintf("bench-%x", rand.Uint64())
 	if _, err := admin.CreateTopic(ctx, int32(partitions), int16(replicas), settings, name); err != nil {
-		return err
+		return fmt.Errorf("creating a topic: %w", err)
 	}
+
 	err = fn(admin, name)
-	_, deleteErr := admin.DeleteTopic(ctx, name)
-	return errors.Join(err, deleteErr)
+	if _, deleteErr := admin.DeleteTopic(ctx, name); deleteErr != nil {
+		return errors.Join(err, fmt.Errorf("deleting the topic: %w", deleteErr))
+	}
+	return err
 }
 
 func setTopicConfig(ctx context.Context, admin *kadm.Client, topic, name string, value any) error {
