@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -61,15 +62,38 @@ func (t trial) withTopic(ctx context.Context, partitions, replicas int, fn func(
 		settings[name] = &v
 	}
 	admin, name := kadm.NewClient(c), fmt.Sprintf("bench-%x", rand.Uint64())
-	if _, err := admin.CreateTopic(ctx, int32(partitions), int16(replicas), settings, name); err != nil {
-		return fmt.Errorf("creating a topic: %w", err)
+	err = changeTopic(ctx, "creating", kerr.TopicAlreadyExists, func() error {
+		_, err := admin.CreateTopic(ctx, int32(partitions), int16(replicas), settings, name)
+		return err
+	})
+	if err != nil {
+		return err
 	}
 
 	err = fn(admin, name)
-	if _, deleteErr := admin.DeleteTopic(ctx, name); deleteErr != nil {
-		return errors.Join(err, fmt.Errorf("deleting the topic: %w", deleteErr))
+	return errors.Join(err, changeTopic(ctx, "deleting", kerr.UnknownTopicOrPartition, func() error {
+		_, err := admin.DeleteTopic(ctx, name)
+		return err
+	}))
+}
+
+// changeTopic repeats a request while the cluster has no controller, as after a stall of the shared
+// disk. The error applied means that an earlier attempt has succeeded.
+func changeTopic(ctx context.Context, what string, applied error, request func() error) error {
+	err := waitUntil(ctx, "a controller", func() (bool, error) {
+		switch err := request(); {
+		case err == nil || errors.Is(err, applied):
+			return true, nil
+		case kerr.IsRetriable(err):
+			return false, nil
+		default:
+			return false, err
+		}
+	})
+	if err != nil {
+		return fmt.Errorf("%s a topic: %w", what, err)
 	}
-	return err
+	return nil
 }
 
 func setTopicConfig(ctx context.Context, admin *kadm.Client, topic, name string, value any) error {

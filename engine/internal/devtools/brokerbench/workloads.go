@@ -50,7 +50,7 @@ func slow(measure turn, settings topicSettings, rows ...row) workload {
 }
 
 // outlastsPageCache stretches a turn until a broker that does not fsync has to wait for the disk.
-const outlastsPageCache = 8
+const outlastsPageCache = 6
 
 // inLongTurns returns a copy of w that shows whether its first ratio depends on the length of a turn.
 func inLongTurns(w workload, times int) workload {
