@@ -307,7 +307,7 @@ book: playground ## build the lessons and the manual as a website and an EPUB, i
 	@tools/venv "$(BUILD)/book/venv" tutorials/book/requirements.txt --quiet
 	$(GO) run ./tutorials/book -sphinx "$(BUILD)/book/venv/bin/sphinx-build" -playground playground.html -o "$(BUILD)/book"
 
-bench: tools ## benchmark against Apache Kafka and stock GoNB, and update docs/benchmarks.md and brokerbench's README (25 minutes)
+bench: tools ## benchmark against Apache Kafka and stock GoNB, and update docs/benchmarks.md and brokerbench's README (two hours)
 	@tools/bench docs/benchmarks.md
 	@tools/bench engine/internal/devtools/brokerbench/README.md
 
