@@ -2,7 +2,9 @@ package grading
 
 import (
 	"fmt"
+	"log"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -16,6 +18,12 @@ import (
 var labPackage = nbtest.ModulePath() + "/engine/lab"
 
 func TestMain(m *testing.M) {
+	// The tests run offline. A workspace reads the go.mod file of every module in the graph, which
+	// building the checkout has not downloaded.
+	if out, err := exec.Command("go", "mod", "graph").CombinedOutput(); err != nil {
+		log.Fatalf("downloading the module graph: %v\n%s", err, out)
+	}
+
 	os.Setenv("GOPROXY", "off")
 	os.Setenv("GOWORK", "auto")
 	m.Run()
